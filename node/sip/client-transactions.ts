@@ -1,6 +1,6 @@
-// All client transactions of a stack: matches responses to them (RFC 3261, 17.1.3: branch and method), steps their
-// machines and performs what those ask for. It keeps the request's text for retransmissions and no longer. Who wants
-// the responses is the owner; what they mean is not known here.
+// Manages a stack's client transactions. It matches responses by branch and method (RFC 3261, 17.1.3), steps the state
+// machines and performs their effects. A request's text is kept only while it may be retransmitted. Each transaction's
+// owner interprets the responses.
 
 import type { Clock } from '../base/clock.ts';
 import { Wheel, type WheelItem } from '../base/deadlines.ts';
@@ -26,29 +26,29 @@ import type { Path } from './path.ts';
 import type { NoResponseCause, SipCountKind, SipTimers } from './types.ts';
 
 export interface ClientOwner {
-  /** Provisional and final ones; of an INVITE also repeated and forked 2xx. */
+  /** Receives provisional and final responses. For an INVITE, also retransmitted and forked 2xx responses. */
   onResponse(request: OutgoingRequest, response: SipResponse, atMs: number): void;
-  /** Instead of a final response. */
+  /** Called instead of a final response. */
   onNoResponse(request: OutgoingRequest, cause: NoResponseCause, detail: string, atMs: number): void;
 }
 
-/** A request as its owner sees it: what is the same in all attempts to get it answered. */
+/** A request as its owner sees it: the parts that stay the same across all attempts. */
 export interface OutgoingRequest {
   readonly method: string;
   cseq: number;
-  /** Headers beyond those that every request has, each with its line end; no credentials. */
+  /** Additional header lines, each with its CRLF, excluding credentials. */
   readonly lines: string;
   readonly contentType: string;
   readonly body: string;
-  /** Response times count from here. */
+  /** Response times are measured from this time. */
   readonly startedAtMs: number;
-  /** The attempt that is under way. */
+  /** The current attempt. */
   transaction: ClientTransaction | null;
-  /** Challenges answered so far. */
+  /** Number of challenges answered so far. */
   challenges: number;
-  /** Sent by the stack itself: only its failure is of interest. */
+  /** A session refresh sent by the stack. Only its failure matters. */
   readonly isRefresh: boolean;
-  /** Its owner gave it up: not to be sent any more. */
+  /** The owner has abandoned the request, so it must not be sent. */
   isDropped: boolean;
 }
 
@@ -65,12 +65,12 @@ export class ClientTransaction implements Machine, WheelItem {
   readonly key: string;
   readonly method: string;
   readonly path: Path;
-  /** The request, while it may have to be sent again or acknowledged; then the ACK of a failure. */
+  /** The request text, while it may be retransmitted or acknowledged. After a failure response, the text of the ACK. */
   text: string;
   owner: ClientOwner | null;
-  /** Null once nobody waits for its answer: it may linger for 32 s more. */
+  /** Null once no response is awaited. The transaction may linger for another 32 s. */
   request: OutgoingRequest | null;
-  /** Why it could not be sent at all; told at the next tick. */
+  /** Why the request could not be sent. Reported at the next tick. */
   defect: string | null = null;
 
   constructor(branch: string, text: string, path: Path, owner: ClientOwner | null, request: OutgoingRequest) {
@@ -85,13 +85,13 @@ export class ClientTransaction implements Machine, WheelItem {
   }
 }
 
-/** A CANCEL has the branch of its INVITE. */
+/** A CANCEL has the same branch as its INVITE. */
 const keyOf = (branch: string, method: string): string => (method === 'CANCEL' ? `${branch} CANCEL` : branch);
 
 export interface TransactionsInit {
   readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
   readonly timers: SipTimers;
-  /** Lingering ones make room; when there are none, newcomers are refused. */
+  /** At the limit, lingering transactions are evicted. If there are none, new ones are rejected. */
   readonly countMax: number;
   readonly count: (kind: SipCountKind, count: number) => void;
 }
@@ -100,7 +100,7 @@ export class ClientTransactions {
   readonly #init: TransactionsInit;
   readonly #wheel: Wheel<ClientTransaction>;
   readonly #byKey = new Map<string, ClientTransaction>();
-  /** Those that a broken connection would fail. */
+  /** The transactions that fail if a connection breaks. */
   #byStream = new WeakMap<Path, Set<ClientTransaction>>();
 
   constructor(init: TransactionsInit) {
@@ -112,7 +112,7 @@ export class ClientTransactions {
     return this.#byKey.size;
   }
 
-  /** Sends the request. Null when there is no room for another transaction. */
+  /** Sends the request. Returns null if the transaction table is full. */
   start(branch: string, text: string, path: Path, owner: ClientOwner | null, request: OutgoingRequest): ClientTransaction | null {
     if (this.#byKey.size >= this.#init.countMax && !this.#makeRoom()) return null;
     const transaction = new ClientTransaction(branch, text, path, owner, request);
@@ -128,7 +128,7 @@ export class ClientTransactions {
     return transaction;
   }
 
-  /** False: nobody waits for it. */
+  /** Returns false if no transaction matches. */
   receive(response: SipResponse, atMs: number): boolean {
     const transaction = this.#byKey.get(keyOf(response.via.branch, response.cseqMethod));
     if (transaction === undefined || transaction.method !== response.cseqMethod) return false;
@@ -143,13 +143,13 @@ export class ClientTransactions {
     for (const transaction of [...(this.#byStream.get(path) ?? [])]) this.#step(transaction, 'transport-error', nowMs, null, detail);
   }
 
-  /** Its owner does not wait any longer (RFC 3261, 9.1: no final response to a cancelled INVITE). */
+  /** Stops waiting, for a canceled INVITE that gets no final response (RFC 3261, 9.1). */
   abandon(transaction: ClientTransaction): void {
     terminate(transaction);
     this.#forget(transaction);
   }
 
-  /** Its owner is gone, and `owner` takes what may still come. What could ring for ever gets 64 * T1 to end. */
+  /** Passes any further responses to a new owner. A transaction that could ring forever is limited to 64 * T1. */
   handOver(transaction: ClientTransaction, owner: ClientOwner): void {
     transaction.owner = owner;
     if (transaction.state !== 'proceeding') return;
@@ -200,7 +200,7 @@ export class ClientTransactions {
     transaction.path.send(transaction.text);
   }
 
-  /** A final response, or none for ever: only an accepted INVITE still has something to tell its owner. */
+  /** Releases state after a final response or a timeout. Only an accepted INVITE still reports to its owner. */
   #settle(transaction: ClientTransaction): void {
     this.#byStream.get(transaction.path)?.delete(transaction);
     if (transaction.state === 'accepted') transaction.text = '';
@@ -230,7 +230,7 @@ export class ClientTransactions {
     else this.#byStream.set(transaction.path, new Set([transaction]));
   }
 
-  /** The oldest one goes, if all that it does is to wait for stragglers. */
+  /** Evicts the oldest transaction that is only waiting for retransmissions. */
   #makeRoom(): boolean {
     this.#init.count('overload', 1);
     const oldest = oldestOf(this.#byKey, isLingering);
@@ -239,13 +239,10 @@ export class ClientTransactions {
   }
 }
 
-/** Looked at for one place; more would make a full table slow as well. */
+/** Maximum number of entries examined per eviction, so that a full table does not also become slow. */
 const LOOKED_AT_MAX = 16;
 
-/**
- * The oldest that can go. Those that cannot move to the end of the line, so that one that lives long does not stand in
- * the way for ever.
- */
+/** Returns the oldest evictable entry. Others are moved to the back, so that a long-lived entry does not block eviction. */
 export function oldestOf<T>(byKey: Map<string, T>, canGo: (each: T) => boolean): T | null {
   let looked = 0;
   for (const [key, each] of byKey) {

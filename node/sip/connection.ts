@@ -1,5 +1,5 @@
-// One TCP or TLS connection as a path (RFC 3261, 18): messages framed by Content-Length, keep-alives answered, a bound
-// on what waits to be sent. It ends once, with a reason; who used it is told by its pool.
+// One TCP or TLS connection as a SIP path (RFC 3261, 18). It frames messages by Content-Length, responds to
+// keep-alives, and limits the send queue. It ends once, with a reason, and its pool notifies its users.
 
 import type { Socket } from 'node:net';
 import type { Trace } from '../base/trace.ts';
@@ -25,7 +25,7 @@ export interface ConnectionInit {
   readonly count: (kind: SipCountKind, count: number) => void;
   readonly onMessage: (message: SipMessage, connection: Connection) => void;
   readonly onMalformed: (failure: SipParseFailure, connection: Connection) => void;
-  /** Null: the peer closed it in good order. */
+  /** `detail` is null if the peer closed the connection normally. */
   readonly onEnd: (connection: Connection, detail: string | null) => void;
 }
 
@@ -37,9 +37,9 @@ export class Connection implements Path {
   readonly port: Port;
   isOpen = true;
   isEstablished = false;
-  /** Last bytes in either direction. */
+  /** Time of the last traffic in either direction. */
   activeAtMs: number;
-  /** Since when a message lacks its rest; null while none does. */
+  /** When the current incomplete message started, or null. */
   partialSinceMs: number | null = null;
   readonly #init: ConnectionInit;
   readonly #framer: SipFramer;
@@ -80,7 +80,7 @@ export class Connection implements Path {
     const before = this.#messages;
     this.#framer.push(bytes);
     if (this.#framer.pendingBytes() === 0) this.partialSinceMs = null;
-    // On a busy connection every piece may end within a message: another one each time.
+    // The timeout restarts with each new message, because on a busy connection every chunk may end mid-message.
     else if (this.#messages > before || this.partialSinceMs === null) this.partialSinceMs = nowMs;
   }
 
@@ -89,7 +89,7 @@ export class Connection implements Path {
     this.#init.onMalformed(failure, this);
     if (!isDead) return;
     if (failure.kind === 'too-large') this.#init.count('oversized', 1);
-    // The answer leaves first.
+    // Lets the error response be sent first.
     this.#init.socket.end();
     this.end('malformed');
   }
@@ -116,7 +116,7 @@ export class Connection implements Path {
     if (!this.isOpen) return;
     this.isOpen = false;
     const { socket, onEnd } = this.#init;
-    // Errors of a socket that is given up are nobody's, but unheard they would end the process.
+    // Errors on an abandoned socket are irrelevant, but would crash the process without a listener.
     socket.on('error', () => {});
     if (detail === 'malformed') socket.destroySoon();
     else socket.destroy();

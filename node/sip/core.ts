@@ -1,5 +1,5 @@
-// What the parts of one stack share. Made by stack.ts; agents, calls and registrations get it whole. Of agents and calls
-// it knows only what a message that comes in asks of them.
+// State shared by the parts of one SIP stack. stack.ts creates it and passes it to agents, calls and registrations. It
+// knows agents and calls only through the interfaces needed to dispatch incoming messages.
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 import type { Wheel, WheelItem } from '../base/deadlines.ts';
@@ -14,26 +14,26 @@ import type { SipCountKind, SipLimits, SipTimers, SipTransportName } from './typ
 
 export interface StackCall extends WheelItem {
   readonly callId: string;
-  /** Null: it has none with this peer. */
+  /** Returns null if the call has no dialog with this peer. */
   dialogWith(remoteTag: string): Dialog | null;
   serve(dialog: Dialog, request: SipRequest, transaction: ServerTransaction, atMs: number): void;
-  /** True: it was waited for. */
+  /** Returns true if the ACK was expected. */
   onAck(request: SipRequest, atMs: number): boolean;
-  /** The peer took a re-INVITE back. */
+  /** The peer canceled a re-INVITE. */
   onOfferCancelled(invite: ServerTransaction): void;
   onWake(nowMs: number): void;
 }
 
-/** A binding at a registrar that holds as long as the connection does which it was made over (RFC 5626, 4.4). */
+/** A registration that is valid only as long as the connection it was made over (RFC 5626, 4.4). */
 export interface Bound {
   onPathLost(): void;
 }
 
 export interface StackAgent {
   readonly capabilityHeaders: readonly SipHeader[];
-  /** An INVITE outside of any dialog, to be answered. */
+  /** Handles an out-of-dialog INVITE, which still needs a response. */
   onInvite(request: SipRequest, transaction: ServerTransaction, atMs: number): void;
-  /** A MESSAGE, answered already. */
+  /** Handles a MESSAGE, which already has its response. */
   onMessage(request: SipRequest): void;
   close(): void;
 }
@@ -51,24 +51,21 @@ export interface Core {
   readonly admit: (host: string, port: number) => void;
   readonly clients: ClientTransactions;
   readonly servers: ServerTransactions;
-  /** Wakes calls: repetitions, session timers, glare. */
+  /** Call timers: retransmissions, session timers and glare backoff. */
   readonly wheel: Wheel<StackCall>;
-  /** By local tag: what To says in the peer's requests. */
+  /** Keyed by local tag, which is the To tag in the peer's requests. */
   readonly calls: Map<string, StackCall>;
-  /** By contact user. */
+  /** Keyed by the user part of the Contact. */
   readonly agents: Map<string, StackAgent>;
-  /** Agents with a socket of their own. */
+  /** Agents that have a dedicated socket. */
   readonly agentOfPort: Map<Port, StackAgent>;
-  /** Next hops of late, by port and URI. */
+  /** Cache of recent next hops, by port and URI. */
   readonly paths: Map<Port, Map<string, Path>>;
-  /** Registrations by the path that they were made over. */
+  /** Registrations, keyed by the path they were made over. */
   readonly bound: Map<Path, Set<Bound>>;
-  /** The next keep-alive of each UDP path in `bound`. */
+  /** The next keep-alive of each UDP path in `bindings`. */
   readonly keepAlives: Map<Path, TimerEntry>;
-  /**
-   * Dialog identities of INVITEs that came in and are not over: a second one with another branch was forked and merged
-   * (8.2.2.2).
-   */
+  /** Keys of the active incoming INVITEs. A second INVITE with the same key and another branch is a merged request (8.2.2.2). */
   readonly merged: Set<string>;
   isClosed: boolean;
 }

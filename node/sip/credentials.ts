@@ -1,6 +1,6 @@
-// What an agent knows of challenges it met (RFC 3261, 22), and whether another one is worth an answer. Credentials once
-// accepted are sent with the next request unasked, as telephones do; a realm that says no to them twice, or once to the
-// same nonce, without calling them stale, has refused the password.
+// Tracks an agent's digest challenges (RFC 3261, 22) and decides whether to answer a new one. Accepted credentials are
+// sent preemptively with later requests, as phones do. The password counts as rejected if a realm challenges it twice,
+// or once with the same nonce, without marking it stale.
 
 import { createDigestClient, type DigestClient, strongestChallenge } from '../wire/sip/digest.ts';
 import { formatCredentials, parseAuthenticationInfo } from '../wire/sip/digest-text.ts';
@@ -12,12 +12,12 @@ interface Known {
   readonly header: 'Authorization' | 'Proxy-Authorization';
   readonly realm: string;
   readonly nonce: string;
-  /** Registrars' challenges are nobody else's. */
+  /** A registrar's challenge applies only to REGISTER. */
   readonly isForRegister: boolean;
   readonly client: DigestClient;
 }
 
-/** A request passes so many proxies and servers with realms of their own at most; more are a loop. */
+/** Maximum number of realms that challenge one request. More indicate a loop. */
 const CHALLENGES_MAX = 4;
 
 export class Credentials {
@@ -30,7 +30,7 @@ export class Credentials {
     this.#random = random;
   }
 
-  /** Header lines for a request; empty while nobody asked. */
+  /** Returns the authorization header lines for a request, or '' before any challenge. */
   lines(method: string, uri: string, body: string): string {
     let text = '';
     for (const { header, isForRegister, client } of this.#known) {
@@ -40,7 +40,7 @@ export class Credentials {
     return text;
   }
 
-  /** True: the request should go out once more, with what `lines` now gives. */
+  /** Records a challenge. Returns true if the request should be resent with the new `lines`. */
   learn(request: OutgoingRequest, response: SipResponse): boolean {
     if (this.#auth === null || request.challenges >= CHALLENGES_MAX) return false;
     const isProxy = response.status === 407;
@@ -51,7 +51,7 @@ export class Credentials {
     const isSame = (known: Known): boolean =>
       known.header === header && known.realm === challenge.realm && (isProxy || known.isForRegister === isForRegister);
     const tried = this.#known.find(isSame);
-    // Servers that take a nonce once meet a repeated request with another one.
+    // Servers with single-use nonces challenge a repeated request with a new nonce.
     if (tried !== undefined && !challenge.isStale && (request.challenges > 1 || tried.nonce === challenge.nonce)) return false;
     const { user: username, password } = this.#auth;
     const client = createDigestClient({ challenge, username, password, cnonce: this.#cnonce() });
@@ -61,7 +61,7 @@ export class Credentials {
     return true;
   }
 
-  /** The server may have named the nonce that it wants next (RFC 7616, 3.5). */
+  /** Applies the server's nextnonce, if there is one (RFC 7616, 3.5). */
   renew(request: OutgoingRequest, response: SipResponse): void {
     if (this.#known.length === 0) return;
     for (const header of ['Authorization', 'Proxy-Authorization'] as const) {
@@ -69,7 +69,7 @@ export class Credentials {
       const next = value === undefined ? null : (parseAuthenticationInfo(value)?.nextNonce ?? null);
       if (next === null) continue;
       const isForRegister = request.method === 'REGISTER';
-      // The header names no realm: it is meant for the one that was answered last.
+      // The header has no realm, so it applies to the challenge answered last.
       this.#known.findLast((known) => known.header === header && known.isForRegister === isForRegister)?.client.renew(next);
     }
   }

@@ -1,14 +1,14 @@
-// Requests that are made from an INVITE as it was sent: the ACK for its failure (RFC 3261, 17.1.1.3) and its CANCEL
-// (9.1). Both go the way of the INVITE: the same Request-URI, top Via, Route, From, Call-ID and CSeq number; the ACK
-// takes To from the response.
+// Builds the requests derived from a sent INVITE: the ACK for a failure response (RFC 3261, 17.1.1.3) and the CANCEL
+// (9.1). Both copy the Request-URI, top Via, Route, From, Call-ID and CSeq number. The ACK takes its To from the
+// response.
 
 import { headerOf, type SipResponse } from '../wire/sip/message.ts';
 
 const kept = /^(?:Via|Max-Forwards|Route|From|Call-ID|To): /;
 
 /**
- * `invite`: text written by request-text.ts (canonical names, one header a line). `response`: what is acknowledged,
- * null for a CANCEL.
+ * `invite` must come from request-text.ts (canonical names, one header per line). `response` is the one to acknowledge,
+ * or null for a CANCEL.
  */
 export function derivedRequest(invite: string, method: 'ACK' | 'CANCEL', response: SipResponse | null): string {
   const [startLine = '', ...lines] = invite.slice(0, invite.indexOf('\r\n\r\n')).split('\r\n');

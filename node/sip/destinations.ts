@@ -1,6 +1,6 @@
-// From a URI to where its packets go (RFC 3261, 18.1.1; RFC 3263 without DNS records): transport, IP literal, port.
-// Names are looked up once and kept for the life of the stack, failures for a moment only; while a name is being looked
-// up, whoever asks for it waits for the same answer.
+// Resolves a URI to a transport, IP address and port (RFC 3261, 18.1.1; RFC 3263 without NAPTR and SRV records).
+// Successful lookups are cached for the life of the stack, and failures are not. Concurrent lookups of one name share a
+// single query.
 
 import { isIP } from 'node:net';
 import { unbracketed } from '../wire/sip/text.ts';
@@ -14,15 +14,15 @@ export interface Destination {
   readonly port: number;
 }
 
-/** `detail` says what is wrong when there is no destination. */
+/** If there is no destination, `detail` has the reason. */
 export type OnDestination = (destination: Destination | null, detail: string) => void;
 
 export interface Destinations {
-  /** Calls back at once when the answer is known. */
+  /** Calls back synchronously if the result is already known. */
   readonly resolve: (uri: string, done: OnDestination) => void;
 }
 
-/** URIs whose answer is kept: contacts of peers come and go. */
+/** Size of the URI cache, which would otherwise grow with every peer's Contact. */
 const KEPT_MAX = 10_000;
 
 export function createDestinations(lookup: (host: string) => Promise<string>, fallback: SipTransportName): Destinations {
@@ -46,7 +46,7 @@ export function createDestinations(lookup: (host: string) => Promise<string>, fa
       for (const waiter of asking) waiter(found, detail);
     };
     lookup(host).then(
-      (found) => (isIP(found) === 0 ? answer(null, `${host}: no address: ${found}`) : answer(found, '')),
+      (found) => (isIP(found) === 0 ? answer(null, `${host}: resolved to an invalid address: ${found}`) : answer(found, '')),
       (error: unknown) => answer(null, `${host}: ${error instanceof Error ? error.message : String(error)}`),
     );
   };
@@ -56,9 +56,9 @@ export function createDestinations(lookup: (host: string) => Promise<string>, fa
       const found = known.get(text);
       if (found !== undefined) return done(found, '');
       const uri = parseUri(text);
-      if (uri?.kind !== 'sip') return done(null, `no sip URI: ${text.slice(0, 80)}`);
+      if (uri?.kind !== 'sip') return done(null, `not a SIP URI: ${text.slice(0, 80)}`);
       const transport = transportOf(uri, fallback);
-      if (transport === null) return done(null, `transport not known: ${uri.parameters.get('transport')}`);
+      if (transport === null) return done(null, `unsupported transport: ${uri.parameters.get('transport')}`);
       const port = uri.port ?? (transport === 'tls' ? 5061 : 5060);
       addressOf(unbracketed(uri.parameters.get('maddr') ?? uri.host), (host, detail) => {
         if (host === null) return done(null, detail);

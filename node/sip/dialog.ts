@@ -1,7 +1,6 @@
-// A dialog (RFC 3261, 12): who talks to whom by which route, and in which order. Built from the INVITE and the response
-// that made it, on either side. It decides what goes into Request-URI and Route (12.2.1.1: loose and strict routers),
-// which requests of the peer are in order (12.2.2), and whose Contact counts. Sending is request-text.ts and the call's
-// part.
+// A SIP dialog (RFC 3261, 12), built on either side from the INVITE and the response that created it. It determines the
+// Request-URI and Route for loose and strict routers (12.2.1.1), checks the order of the peer's requests (12.2.2), and
+// tracks the remote target. The call sends the requests, using request-text.ts.
 
 import { parseAddress } from '../wire/sip/address.ts';
 import { headerOf, type SipMessage, type SipRequest, type SipResponse } from '../wire/sip/message.ts';
@@ -9,7 +8,7 @@ import { routedTarget, routeSetOf } from '../wire/sip/route.ts';
 import { splitList } from '../wire/sip/text.ts';
 import type { Correspondence } from './request-text.ts';
 
-/** What a dialog is made of. */
+/** The initial state of a dialog. */
 interface DialogParts {
   readonly callId: string;
   readonly localTag: string;
@@ -26,17 +25,17 @@ export class Dialog implements Correspondence {
   readonly callId: string;
   readonly localTag: string;
   readonly remoteTag: string;
-  /** From of our requests, tag included. */
+  /** From header of local requests, including the tag. */
   readonly from: string;
-  /** To of our requests, tag included. */
+  /** To header of local requests, including the tag. */
   readonly to: string;
-  /** CSeq of our last request. */
+  /** CSeq of the last local request. */
   localSeq: number;
-  /** CSeq of the peer's last request; null before the first. */
+  /** CSeq of the peer's last request, or null before the first. */
   remoteSeq: number | null;
   requestUri: string;
   routeLines: string;
-  /** URI that says where packets go: the first route, or the peer's Contact. */
+  /** URI of the next hop: the first route, or the peer's Contact. */
   hopUri: string;
   readonly #routes: readonly string[];
 
@@ -55,7 +54,7 @@ export class Dialog implements Correspondence {
     if (parts.routes.length > 0) this.retarget(parts.target);
   }
 
-  /** Target refresh: the peer's new Contact. The route set never changes (12.2). */
+  /** Applies a target refresh with the peer's new Contact. The route set never changes (12.2). */
   retarget(target: string): void {
     const { requestUri, routes, nextHop } = routedTarget(target, this.#routes);
     this.requestUri = requestUri;
@@ -63,10 +62,7 @@ export class Dialog implements Correspondence {
     this.hopUri = nextHop;
   }
 
-  /**
-   * True when the peer's request is in order and of this dialog; it is noted then. A lower CSeq is answered 500
-   * (12.2.2).
-   */
+  /** Returns true and records the CSeq if the peer's request is in order. A lower CSeq gets a 500 (12.2.2). */
   admits(request: SipRequest): boolean {
     if (this.remoteSeq !== null && request.cseq < this.remoteSeq) return false;
     this.remoteSeq = request.cseq;
@@ -74,10 +70,7 @@ export class Dialog implements Correspondence {
   }
 }
 
-/**
- * The caller's dialog, from the INVITE's identity and a response with a To tag. `fallback`: the Request-URI, where a
- * peer forgot its Contact.
- */
+/** Creates the caller's dialog from the INVITE and a response with a To tag. `fallback` is the target if the response has no Contact. */
 export function callerDialog(invite: Correspondence & { readonly localTag: string }, response: SipResponse, fallback: string): Dialog {
   return new Dialog({
     callId: invite.callId,
@@ -92,7 +85,7 @@ export function callerDialog(invite: Correspondence & { readonly localTag: strin
   });
 }
 
-/** The called party's dialog. Without a Contact the caller is sought at its From. */
+/** Creates the callee's dialog. Without a Contact, the From URI is the remote target. */
 export function calleeDialog(invite: SipRequest, localTag: string): Dialog {
   const target = contactUri(invite) ?? parseAddress(headerOf(invite, 'from') ?? '')?.uri ?? '';
   return new Dialog({
@@ -108,11 +101,11 @@ export function calleeDialog(invite: SipRequest, localTag: string): Dialog {
   });
 }
 
-/** The first Contact's URI; null when there is none, or it is malformed. */
+/** Returns the URI of the first Contact, or null if it is missing or malformed. */
 export function contactUri(message: SipMessage): string | null {
   const value = headerOf(message, 'contact');
   if (value === undefined) return null;
-  // What nearly every Contact looks like: one URI in angle brackets and nothing else.
+  // Fast path for the common form: a single URI in angle brackets.
   if (value.startsWith('<') && value.indexOf('>') === value.length - 1) return value.slice(1, -1);
   const first = splitList(value)[0];
   return first === undefined ? null : (parseAddress(first)?.uri ?? null);

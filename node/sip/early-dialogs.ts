@@ -1,6 +1,6 @@
-// The dialogs that reliable provisional responses of one INVITE make (RFC 3262, 4): each fork's own, with its order of
-// RSeq and its PRACKs. Responses that come again or out of order are dropped here; the peer repeats what it is owed a
-// PRACK for.
+// Tracks the early dialogs that reliable provisional responses to one INVITE create (RFC 3262, 4), one per fork, each
+// with its RSeq order and PRACKs. Duplicate and out-of-order responses are dropped; the peer retransmits until it gets
+// its PRACK.
 
 import { formatRAck, numberHeader } from '../wire/sip/headers.ts';
 import type { SipResponse } from '../wire/sip/message.ts';
@@ -15,10 +15,10 @@ interface Early {
   rseq: number;
 }
 
-/** Forks of one call; more are a peer's rubbish. */
+/** Maximum number of forks per call. More indicate a broken peer. */
 const FORKS_MAX = 32;
 
-/** The call that the INVITE is of. */
+/** The call that sent the INVITE. */
 type CallerOfMany = Hop & ClientOwner & { readonly localTag: string };
 
 export class EarlyDialogs {
@@ -31,7 +31,7 @@ export class EarlyDialogs {
     this.#call = call;
   }
 
-  /** Sends the PRACK. False: nothing new. */
+  /** Sends the PRACK. Returns false if the response is not the next new one. */
   acknowledge(response: SipResponse, inviteSeq: number): boolean {
     const rseq = numberHeader(response, 'rseq');
     if (typeof rseq !== 'number') return false;
@@ -57,7 +57,7 @@ export class EarlyDialogs {
     transmit(identity.core, identity.port, dialog, request, identity.credentials('PRACK', dialog.requestUri, ''), this.#call);
   }
 
-  /** To a PRACK: only a challenge asks for something. */
+  /** Handles the response to a PRACK. Only a challenge needs action. */
   onResponse(request: OutgoingRequest, response: SipResponse): void {
     const { status } = response;
     const dialog = this.confirmed(response.toTag);
@@ -70,7 +70,7 @@ export class EarlyDialogs {
     return request.method === 'PRACK';
   }
 
-  /** The dialog with this fork, PRACKs counted; null when it made none. */
+  /** Returns this fork's early dialog, whose CSeq includes the PRACKs, or null. */
   confirmed(remoteTag: string): Dialog | null {
     return this.#byTag.get(remoteTag)?.dialog ?? null;
   }

@@ -1,4 +1,4 @@
-// From a final response, or its absence, to what the report says: one word for the cause, and when to come again.
+// Maps a final response, or the lack of one, to a failure with its cause and retry delay.
 
 import { parseRetryAfter } from '../wire/sip/headers.ts';
 import { headerOf, type SipResponse } from '../wire/sip/message.ts';
@@ -24,7 +24,7 @@ const causes: Readonly<Record<number, SipFailureCause>> = {
   604: 'not-found',
 };
 
-/** `hasCredentials`: a 403 to a request with credentials is about them. */
+/** A 403 counts as an authentication failure only if the request had credentials. */
 export function causeOf(status: number, hasCredentials: boolean): SipFailureCause {
   if (status === 403 && !hasCredentials) return 'rejected';
   return causes[status] ?? (status >= 500 && status < 600 ? 'server-error' : 'rejected');

@@ -1,5 +1,5 @@
-// Who a participant is to its peers: addresses, the headers that its requests and answers carry, its credentials. What
-// is constant in a message is concatenated here once. It also dismisses answers that nobody can use any more.
+// A participant's SIP identity: its addresses, its credentials, and the headers of its requests and responses, whose
+// constant parts are concatenated once. It also terminates the dialogs of unwanted 2xx responses.
 
 import { formatAddress } from '../wire/sip/address.ts';
 import { headerOf, type SipHeader, type SipResponse } from '../wire/sip/message.ts';
@@ -19,27 +19,27 @@ export const METHODS = ['INVITE', 'ACK', 'CANCEL', 'BYE', 'OPTIONS', 'INFO', 'UP
 
 const nobody: ClientOwner = { onResponse: () => {}, onNoResponse: () => {} };
 
-/** As owner of a transaction it takes the 2xx that come when their call is over. */
+/** It also takes over transactions whose call has ended, to handle late 2xx responses. */
 export class Identity implements ClientOwner {
   readonly core: Core;
   readonly port: Port;
   readonly init: SipAgentInit;
   readonly contactUri: string;
-  /** From and To of requests, without a tag. */
+  /** The address for From and To headers, without a tag. */
   readonly fromAddress: string;
-  /** Route of requests outside of dialogs. */
+  /** Route header of out-of-dialog requests. */
   readonly routeLines: string;
-  /** In every request. */
+  /** Headers for every request. */
   readonly lines: string;
-  /** In requests that make or refresh a dialog. */
+  /** Headers for requests that create or refresh a dialog. */
   readonly inviteLines: string;
-  /** What an INVITE says about reliable provisional responses beyond that. */
+  /** Additional INVITE headers for reliable provisional responses. */
   readonly reliableLines: string;
   readonly allowHeaders: readonly SipHeader[];
   readonly capabilityHeaders: readonly SipHeader[];
-  /** Of 2xx to INVITE and UPDATE, and of provisional ones that make a dialog. */
+  /** Headers for 2xx responses to INVITE and UPDATE, and for provisional responses that create a dialog. */
   readonly answerHeaders: readonly SipHeader[];
-  /** Those that are not over. */
+  /** The calls in progress. */
   readonly calls = new Set<{ drop(): void; cut(): void }>();
   readonly #credentials: Credentials;
 
@@ -82,7 +82,7 @@ export class Identity implements ClientOwner {
     return this.init.auth === null ? '' : this.#credentials.lines(method, uri, body);
   }
 
-  /** True: the request should go out once more. */
+  /** Returns true if the request should be resent. */
   learnChallenge(request: OutgoingRequest, response: SipResponse): boolean {
     return this.#credentials.learn(request, response);
   }
@@ -98,8 +98,8 @@ export class Identity implements ClientOwner {
   onNoResponse(): void {}
 
   /**
-   * A 2xx that nobody can use: of another branch of a forked INVITE, or one that came when the call was over (RFC 3261,
-   * 13.2.2.4). It is owed an ACK, and then a BYE; everything that both need stands in the response.
+   * Handles an unwanted 2xx, from another fork or after the call ended (RFC 3261, 13.2.2.4). It needs an ACK and then a
+   * BYE, and both are built from the response alone.
    */
   dismiss(response: SipResponse): void {
     const { core, port, lines } = this;

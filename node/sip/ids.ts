@@ -1,7 +1,6 @@
-// The identifiers a stack gives: branches, tags, Call-IDs. Each is a part drawn once for the stack (so that two stacks
-// never agree), a part drawn now where it must not be guessed (RFC 3261, 19.3: tags have at least 32 random bits) and a
-// running number (so that they never repeat). A call takes five of them: digits come from a table, because a number's
-// toString in base 36 takes as long as parsing a header.
+// Generates branches, tags and Call-IDs. They combine a random per-stack prefix, a fresh random part where they must be
+// unguessable (RFC 3261, 19.3: at least 32 random bits), and a counter so that they never repeat. A call needs five, so
+// digits come from a table: toString(36) takes as long as parsing a header.
 
 import { BRANCH_COOKIE } from '../wire/sip/via.ts';
 
@@ -12,10 +11,10 @@ export interface Ids {
 }
 
 const DIGITS = '0123456789abcdefghijklmnopqrstuv';
-/** Ten bits each. */
+/** Each pair of digits encodes ten bits. */
 const pairs: readonly string[] = Array.from({ length: 1024 }, (_, value) => `${DIGITS[value >>> 5]}${DIGITS[value & 31]}`);
 
-/** 32 bits as seven digits. */
+/** Encodes 32 bits as seven digits. */
 const digitsOf = (value: number): string =>
   (pairs[value >>> 22] as string) + (pairs[(value >>> 12) & 1023] as string) + (pairs[(value >>> 2) & 1023] as string) + DIGITS[value & 3];
 
@@ -26,7 +25,7 @@ export function createIds(random: () => number): Ids {
   let given = 0;
   const number = (): string => {
     given = (given + 1) >>> 0;
-    // Once in a day of 10,000 calls a second: what follows is as another stack's.
+    // The counter wraps about once a day at 10,000 calls per second. A new prefix keeps the branches unique.
     if (given === 0) branchStart = `${BRANCH_COOKIE}${word()}${word()}-`;
     return digitsOf(given);
   };

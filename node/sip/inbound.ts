@@ -1,6 +1,5 @@
-// What happens to a message that comes in: it belongs to a transaction, a dialog or an agent, or to nobody. What
-// belongs to nobody is answered as the RFC says (RFC 3261, 8.2, 9.2, 12.2.2) and counted; a response or an ACK to
-// nobody is only counted.
+// Dispatches each incoming message to its transaction, dialog or agent. An unmatched request is counted and gets the
+// response that RFC 3261 specifies (8.2, 9.2, 12.2.2). An unmatched response or ACK is only counted.
 
 import { isIP } from 'node:net';
 import { headerOf, type SipHeader, type SipMessage, type SipParseFailure, type SipRequest } from '../wire/sip/message.ts';
@@ -15,10 +14,7 @@ import { IncomingCall } from './incoming-call.ts';
 import type { Path } from './path.ts';
 import type { ServerTransaction } from './server-transactions.ts';
 
-/**
- * Bodies that a MESSAGE or INFO may have are its receiver's business; what we could answer otherwise is a session
- * description.
- */
+/** MESSAGE and INFO may carry any body. All other requests may carry only a session description. */
 const capabilities: ServerCapabilities = {
   role: 'endpoint',
   methods: METHODS,
@@ -45,7 +41,7 @@ export function onMessage(core: Core, message: SipMessage, path: Path, atMs: num
   serve(core, message, transaction, path, atMs);
 }
 
-/** Without a transaction: nothing is kept, and what is sent again is answered again. */
+/** Responds statelessly, so each retransmission gets a new response. */
 function answerAlone(core: Core, request: SipRequest, path: Path, status: number): void {
   const { remote } = path;
   const response = writeResponse(request, { status, receivedHost: remote.host, rport: remote.port, toTag: core.ids.tag() });
@@ -61,7 +57,7 @@ function responsePath(request: SipRequest, path: Path): Path {
   try {
     return path.port.pathTo('udp', host, port);
   } catch {
-    // The table of addresses is full: where the request came from is in it.
+    // The address table is full, so the response goes to the request's source, which is already in it.
     return path;
   }
 }
@@ -70,7 +66,7 @@ function onAck(core: Core, request: SipRequest, atMs: number): void {
   const call = core.calls.get(request.toTag);
   const isOurs = call !== undefined && call.callId === request.callId && call.dialogWith(request.fromTag) !== null;
   if (!isOurs) core.count('stray-ack', 1);
-  // One that comes again was sent for a 2xx that came again.
+  // A repeated ACK answers a retransmitted 2xx.
   else if (!call.onAck(request, atMs)) core.count('retransmission-received', 1);
 }
 
@@ -85,7 +81,7 @@ function serve(core: Core, request: SipRequest, transaction: ServerTransaction, 
     const call = core.calls.get(request.toTag);
     const dialog = call?.callId === request.callId ? call.dialogWith(request.fromTag) : null;
     if (call !== undefined && dialog !== null) return call.serve(dialog, request, transaction, atMs);
-    // Somebody knows a part of a dialog, but not all of it.
+    // A request that matches only part of a dialog's identity counts as forged.
     core.count(call === undefined ? 'stray-request' : 'forged', 1);
     return refuse(481);
   }
@@ -103,7 +99,7 @@ function serve(core: Core, request: SipRequest, transaction: ServerTransaction, 
       agent.onMessage(request);
       return;
     default:
-      // Only a dialog could know what it is about.
+      // Other methods make sense only within a dialog.
       core.count('stray-request', 1);
       return refuse(481);
   }
@@ -111,7 +107,7 @@ function serve(core: Core, request: SipRequest, transaction: ServerTransaction, 
   refuse(404);
 }
 
-/** The agent whose socket it came to, else the one that the Request-URI names. */
+/** Returns the agent that owns the socket, or else the one named in the Request-URI. */
 function agentOf(core: Core, request: SipRequest, path: Path): StackAgent | null {
   const own = core.agentOfPort.get(path.port);
   if (own !== undefined) return own;

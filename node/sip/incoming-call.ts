@@ -1,6 +1,6 @@
-// A call that comes in (RFC 3261, 13.3; RFC 3262, 3): rings, reliably where the caller knows how, is answered once, and
-// stands when the ACK is there. A reliable provisional response holds everything behind it back until its PRACK:
-// further ringing, and the answer.
+// Handles an incoming call (RFC 3261, 13.3; RFC 3262, 3). It rings, reliably if the caller supports that, is answered
+// once, and is established when the ACK arrives. A reliable provisional response delays further ringing and the answer
+// until its PRACK arrives.
 
 import { addressHeader, headerValues, parseRAck } from '../wire/sip/headers.ts';
 import { headerOf, type SipHeader, type SipRequest } from '../wire/sip/message.ts';
@@ -32,16 +32,16 @@ export class IncomingCall extends Call implements IncomingCallFace {
   readonly #mergeKey: string;
   readonly #reliability: 'none' | 'supported' | 'required';
   #rseq = 0;
-  /** The reliable provisional response that waits for its PRACK. */
+  /** The reliable provisional response that awaits its PRACK. */
   #unacknowledged: { readonly rseq: number; readonly repeat: Repeat } | null = null;
   #waitingRings: Ring[] = [];
   #waitingAnswer: string | null = null;
   #isAnswered = false;
   #answeredAtMs = 0;
-  /** Hung up before the ACK: the BYE waits for it (RFC 3261, 15). */
+  /** Set by a hang-up before the ACK, for which the BYE must wait (RFC 3261, 15). */
   #byeReason: string | null = null;
 
-  /** `dialog`: made with `localTag` of the call, which is why it comes from a function. */
+  /** `dialogOf` is a function, because the dialog needs the call's `localTag`. */
   constructor(
     identity: Identity,
     request: SipRequest,
@@ -53,7 +53,7 @@ export class IncomingCall extends Call implements IncomingCallFace {
   ) {
     super(identity, request.callId, atMs);
     this.dialog = dialogOf(this.localTag);
-    // The body is a view of a buffer that is used again.
+    // The body is copied, because it is a view of a reused buffer.
     this.request = { ...request, headers: request.headers, body: request.body.slice() };
     this.sdp = sdpOf(request);
     this.remoteUri = addressHeader(request, 'from')?.uri ?? '';
@@ -82,7 +82,7 @@ export class IncomingCall extends Call implements IncomingCallFace {
     const headers: SipHeader[] = [...this.identity.answerHeaders];
     if (sdp !== '') headers.push(...sdpHeaders);
     if (isReliable) {
-      // Drawn low, so that it cannot run out (RFC 3262, 3).
+      // Starts low enough that it cannot overflow (RFC 3262, 3).
       this.#rseq = this.#rseq === 0 ? 1 + Math.floor(this.core.random() * 2 ** 30) : this.#rseq + 1;
       headers.push({ name: 'require', value: '100rel' }, { name: 'rseq', value: String(this.#rseq) });
       this.#unacknowledged = { rseq: this.#rseq, repeat: repeatProvisional(this.core.clock.nowMs(), this.core.timers) };
@@ -139,7 +139,7 @@ export class IncomingCall extends Call implements IncomingCallFace {
     else this.reject(480);
   }
 
-  /** The caller took its INVITE back; the CANCEL is answered already (RFC 3261, 9.2). */
+  /** Handles the caller's CANCEL, which already has its response (RFC 3261, 9.2). */
   onCancel(reason: string, atMs: number): void {
     if (this.phase !== 'early' || this.#isAnswered) return;
     this.core.servers.respond(this.#invite, { status: 487, toTag: this.localTag });
@@ -163,7 +163,7 @@ export class IncomingCall extends Call implements IncomingCallFace {
   override onNoAck(atMs: number): void {
     if (this.phase === 'established') return super.onNoAck(atMs);
     if (this.phase !== 'early') return;
-    // The 2xx may have arrived: the peer is told, the user need not wait for what it says.
+    // The 2xx may have arrived, so a BYE is sent. The failure is reported without waiting for its response.
     this.sendRequest('BYE', this.identity.lines);
     this.#fail(null, 'no ACK', 'timeout', atMs);
   }
@@ -182,7 +182,7 @@ export class IncomingCall extends Call implements IncomingCallFace {
     if (this.#unacknowledged !== null && this.phase === 'early') {
       const what = stepRepeat(this.#unacknowledged.repeat, nowMs);
       if (what === 'send') this.core.servers.repeat(this.#invite);
-      // RFC 3262, 3: without its PRACK the INVITE is refused with a 5xx.
+      // Without a PRACK, the INVITE is rejected with a 5xx (RFC 3262, 3).
       if (what === 'give-up') {
         this.core.servers.respond(this.#invite, { status: 504, toTag: this.localTag });
         return this.#fail(504, 'no PRACK', 'timeout', nowMs);

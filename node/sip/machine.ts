@@ -1,7 +1,7 @@
-// What the four transaction machines of RFC 3261, 17 (as corrected by RFC 6026) have in common: a small record that is
-// stepped in place, times as numbers in it, and effects as a set of bits, so that a message costs no allocation. A
-// machine does no I/O and knows no message: whoever runs it (client-transactions.ts, server-transactions.ts) performs
-// the effects in the order send, ack, pass, failed, gone, and steps it with 'timer' when `wakeAtMs` has come.
+// Common parts of the four transaction state machines of RFC 3261, 17 (updated by RFC 6026). A machine is a small
+// record that is updated in place and returns its effects as bit flags, so a message costs no allocation. It does no
+// I/O. Its driver (client-transactions.ts, server-transactions.ts) performs the effects in the order send, ack, pass,
+// failed, gone, and steps it with 'timer' at `wakeAtMs`.
 
 import type { SipTimers } from './types.ts';
 
@@ -13,38 +13,35 @@ export type MachineState =
   | 'proceeding'
   | 'completed'
   | 'confirmed'
-  /** RFC 6026: a 2xx was seen or sent; its repetitions still find us. */
+  /** RFC 6026: a 2xx was received or sent, and its retransmissions still match. */
   | 'accepted'
   | 'terminated';
 
-/**
- * What happens to a machine. Provisional, success and failure are responses: received by a client, given by the user to
- * a server.
- */
+/** Input of a machine. 'provisional', 'success' and 'failure' are responses that a client receives or a server's user sends. */
 export type MachineEvent = 'timer' | 'provisional' | 'success' | 'failure' | 'request' | 'ack' | 'transport-error';
 
-/** Clients: the request (again). Servers: the last response (again). */
+/** Send (or resend) the request for a client, or the last response for a server. */
 export const SEND = 1;
-/** ACK for a failure, built from the request. */
+/** Send the ACK for a failure response. */
 export const ACK = 2;
-/** The message goes to the transaction user. */
+/** Pass the message to the transaction user. */
 export const PASS = 4;
-/** Timer B, F or H: the user is told that nobody answered. */
+/** Timer B, F or H fired. Report the timeout to the transaction user. */
 export const TIMEOUT = 8;
 export const TRANSPORT = 16;
-/** Nothing is kept any more. */
+/** Remove the transaction. */
 export const GONE = 32;
-/** 100 Trying, when the user took longer than 200 ms (17.2.1). */
+/** Send 100 Trying, because the transaction user took longer than 200 ms (17.2.1). */
 export const TRYING = 64;
 
 export interface Machine {
   readonly machine: MachineName;
   state: MachineState;
   readonly isReliable: boolean;
-  /** Timers A, E, G and the 100 of a server: Infinity when off. */
+  /** Timers A, E and G, and a server's 100 Trying. Infinity when off. */
   repeatAtMs: number;
   repeatGapMs: number;
-  /** Timers B, D, F, H, I, J, K, L, M: Infinity when off. */
+  /** Timers B, D, F, H, I, J, K, L and M. Infinity when off. */
   endAtMs: number;
 }
 
@@ -53,10 +50,10 @@ export const NEVER = Number.POSITIVE_INFINITY;
 /** RFC 3261, 17.1.1.1: 500 ms, 4 s and 5 s. */
 export const defaultTimers: SipTimers = { t1Ms: 500, t2Ms: 4000, t4Ms: 5000 };
 
-/** Timers B, F, H, J, L, M and the patience of RFC 3262 and 9.1: 64 * T1. */
+/** 64 * T1: timers B, F, H, J, L and M, and the timeouts of RFC 3262 and of section 9.1. */
 export const patienceMs = (timers: SipTimers): number => 64 * timers.t1Ms;
 
-/** Timer D: at least 32 s over UDP, whatever T1 is; it scales down only for tests that scale everything. */
+/** Timer D: 32 s over UDP. It is shorter only if T1 is below its default, as in tests. */
 export const absorbMs = (timers: SipTimers): number => Math.min(32_000, 64 * timers.t1Ms);
 
 export const wakeAtMs = (machine: Machine): number => Math.min(machine.repeatAtMs, machine.endAtMs);
@@ -68,14 +65,14 @@ export function terminate(machine: Machine): typeof GONE {
   return GONE;
 }
 
-/** Enters a state that only waits for its end; over a reliable transport for nothing at all, where the RFC says so. */
+/** Enters a state that only waits for its timer to expire. */
 export function linger(machine: Machine, state: MachineState, endAtMs: number): void {
   machine.state = state;
   machine.repeatAtMs = NEVER;
   machine.endAtMs = endAtMs;
 }
 
-/** Doubles the gap up to `gapMsMax` and sets the next repetition. */
+/** Doubles the retransmission interval, up to `intervalMsMax`, and schedules the next retransmission. */
 export function repeatLater(machine: Machine, nowMs: number, gapMsMax: number): void {
   machine.repeatGapMs = Math.min(machine.repeatGapMs * 2, gapMsMax);
   machine.repeatAtMs = nowMs + machine.repeatGapMs;

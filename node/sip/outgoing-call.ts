@@ -1,6 +1,6 @@
-// A call that we make (RFC 3261, 13.2, 9.1, 8.1.3): INVITE with credentials, redirects and session interval as they are
-// asked for; ringing, reliable or not (RFC 3262); one 2xx that makes the dialog, and others from forks that are thanked
-// and hung up on (13.2.2.4); CANCEL as early as it is allowed.
+// Handles an outgoing call (RFC 3261, 13.2, 9.1, 8.1.3). It retries the INVITE for challenges, redirects and a longer
+// session interval, and handles reliable and unreliable provisional responses (RFC 3262). The first 2xx creates the
+// dialog, and those from other forks get an ACK and a BYE (13.2.2.4). A CANCEL is sent as early as allowed.
 
 import { isIP } from 'node:net';
 import { contactsOf } from '../wire/sip/headers.ts';
@@ -24,7 +24,7 @@ import { type Hop, transmit } from './transmit.ts';
 import type { InviteInit, NoResponseCause, OutgoingCall as OutgoingCallFace, SipFailure, SipFailureCause } from './types.ts';
 
 const REDIRECTS_MAX = 5;
-/** Branches of one call whose descriptions are kept; more are a peer's rubbish. */
+/** Maximum number of forks whose SDP is kept. More indicate a broken peer. */
 const FORKS_MAX = 32;
 
 export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
@@ -40,14 +40,14 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
   #invite: OutgoingRequest;
   #early: EarlyDialogs | null = null;
   #earlySdp: string | null = null;
-  /** Of provisional responses that nobody acknowledges, by their To tag: the first that comes is the answer (13.2.1). */
+  /** SDP of unreliable provisional responses, by To tag. The first one of each fork is its answer (13.2.1). */
   readonly #looseSdp = new Map<string, string>();
   #isTrying = false;
   #isCancelled = false;
   #cancelReason: string | undefined;
   #cancelEndAtMs = NEVER;
   #redirectsLeft: number;
-  /** Contacts of redirects that were not tried yet. */
+  /** Redirect targets not tried yet. */
   #targets: string[] | null = null;
 
   constructor(identity: Identity, init: InviteInit) {
@@ -65,13 +65,13 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
     this.#invite = this.#newInvite(1);
   }
 
-  /** Sends the INVITE; false: there is no room for another call, and that will be told. */
+  /** Sends the INVITE. If `hasRoom` is false, the call fails with 'overload' instead. */
   start(hasRoom: boolean): void {
     if (hasRoom) this.#send();
     else this.#failSoon('overload', 'too many calls');
   }
 
-  /** Not within the call that made it: its caller does not know it yet. */
+  /** Fails asynchronously, because the code that created the call does not have its reference yet. */
   #failSoon(cause: SipFailureCause, reason: string): void {
     this.#invite.isDropped = true;
     const { clock } = this.core;
@@ -92,7 +92,7 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
     transmit(core, identity.port, this, this.#invite, credentials, this);
   }
 
-  /** A new attempt at the same call: next CSeq, new transaction (8.1.3.5). */
+  /** Retries the INVITE with the next CSeq in a new transaction (8.1.3.5). */
   #again(request: OutgoingRequest): void {
     request.cseq++;
     request.transaction = null;
@@ -166,7 +166,7 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
     this.emit({ kind: 'answered', status: response.status, sdp, atMs, responseMs });
   }
 
-  /** It stands, but is not wanted: BYE at once, and it counts as never made. */
+  /** Hangs up an unwanted established call immediately, and reports it as failed. */
   #regret(response: SipResponse, cause: SipFailureCause, atMs: number, reason = response.reason): void {
     this.#regretted = { ...failureOf(response, cause, atMs, this.startedAtMs), reason };
     this.bye('local', '', this.#cancelReason);
@@ -178,7 +178,7 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
     return this.#regretted === null ? super.endEvent(atMs, responseMs) : ({ kind: 'failed', ...this.#regretted } as const);
   }
 
-  /** A 2xx when one was there already: the same again, whose ACK got lost, or that of another branch of a fork. */
+  /** Handles a further 2xx: a retransmission whose ACK was lost, or a response from another fork. */
   #onLateAnswer(request: OutgoingRequest, response: SipResponse, atMs: number): void {
     if (response.status < 200 || response.status >= 300) return;
     if (response.toTag === this.dialog?.remoteTag) super.onResponse(request, response, atMs);
@@ -202,7 +202,7 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
     this.#fail(failureOf(response, cause, atMs, this.startedAtMs));
   }
 
-  /** Best first (8.1.3.4). */
+  /** Adds redirect targets in order of q-value (8.1.3.4). */
   #addTargets(response: SipResponse): void {
     const contacts = contactsOf(response);
     if (contacts === null || contacts === '*') return;
@@ -234,12 +234,12 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
     const { transaction } = this.#invite;
     if (transaction?.state === 'proceeding') this.#sendCancel();
     else if (transaction === null) {
-      // The name of the next hop is still being looked up: nothing was sent, nothing will be.
+      // The next hop is still being resolved, so the INVITE has not been sent and never will be.
       this.#failSoon('cancelled', 'not sent');
     }
   }
 
-  /** Once, and only after a provisional response (9.1). */
+  /** Sends the CANCEL once, and only after a provisional response (9.1). */
   #sendCancel(): void {
     const { transaction } = this.#invite;
     if (this.#cancelEndAtMs !== NEVER || transaction === null) return;
@@ -259,7 +259,7 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
 
   override onWake(nowMs: number): void {
     if (this.#cancelEndAtMs > nowMs) return super.onWake(nowMs);
-    // No final response to a cancelled INVITE: it counts as cancelled (9.1).
+    // A canceled INVITE with no final response counts as canceled (9.1).
     if (this.#invite.transaction !== null) this.core.clients.abandon(this.#invite.transaction);
     this.#fail(silence('cancelled', 'no final response', nowMs, this.startedAtMs));
   }
@@ -268,7 +268,7 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
     return super.dialogWith(remoteTag) ?? this.#early?.confirmed(remoteTag) ?? null;
   }
 
-  /** A 2xx may still come, from a fork: the agent deals with that alone, and the call's memory is free. */
+  /** A fork may still send a 2xx. The agent's identity takes over the transaction, so that the call can be freed. */
   override drop(): void {
     super.drop();
     this.#invite.isDropped = true;
@@ -278,8 +278,8 @@ export class OutgoingCall extends Call implements OutgoingCallFace, Hop {
 }
 
 /**
- * A redirect to an address that the run may call leads there; a name, which may be one that only the proxy knows, is
- * asked for by way of it.
+ * A redirect to an allowed IP address is followed directly. A hostname goes through the proxy, which may be the only
+ * one able to resolve it.
  */
 function isDirect(core: Core, target: string): boolean {
   const uri = parseUri(target);

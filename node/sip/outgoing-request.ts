@@ -1,4 +1,4 @@
-// Makes the record of a request that its owner waits for. One shape for all, so that the engine's inline caches hold.
+// Creates the record of an outgoing request. All records have the same shape, which keeps V8's inline caches monomorphic.
 
 import type { OutgoingRequest } from './client-transactions.ts';
 

@@ -1,6 +1,6 @@
-// Where messages leave and come from. A port is a local socket (UDP, and the streams that belong with it); a path is a
-// port and a remote address: a datagram's destination or a connection. Transactions keep a path and know nothing else
-// of transport.
+// Transport interfaces of the SIP stack. A port is a local address with its UDP socket and connections. A path is a
+// port plus a remote address: a datagram destination or a connection. Transactions know the transport only through
+// their path.
 
 import type { Trace } from '../base/trace.ts';
 import type { SipMessage, SipParseFailure } from '../wire/sip/message.ts';
@@ -9,33 +9,33 @@ import type { SipTransportName } from './types.ts';
 export interface Path {
   readonly transport: SipTransportName;
   readonly isReliable: boolean;
-  /** How Via begins here: 'SIP/2.0/UDP 10.0.0.1:5060'. */
+  /** The start of the Via header, such as 'SIP/2.0/UDP 10.0.0.1:5060'. */
   readonly via: string;
   readonly remote: { readonly host: string; readonly port: number };
   readonly port: Port;
-  /** False for a connection that broke: ask the port for another. */
+  /** False for a broken connection. Request a new path from the port. */
   readonly isOpen: boolean;
-  /** False: it did not leave and never will (too large for a datagram, connection closed). */
+  /** Returns false if the message cannot be sent (too large for a datagram, or the connection is closed). */
   readonly send: (message: string | Uint8Array) => boolean;
 }
 
 export interface Port {
-  /** As Via and Contact name it. */
+  /** The address used in Via and Contact. */
   readonly local: { readonly host: string; readonly port: number };
-  /** `host`: an IP literal. */
+  /** `host` must be an IP literal. */
   readonly pathTo: (transport: SipTransportName, host: string, port: number) => Path;
   readonly connectionCount: () => number;
-  /** Ends its connections; the next message opens another. */
+  /** Drops the port's connections. The next message opens a new one. */
   readonly cut: () => void;
   readonly close: () => Promise<void>;
 }
 
 export interface PortEvents {
   readonly trace?: Trace | undefined;
-  /** Its body is valid during the call only. */
+  /** The message body is valid only during the callback. */
   readonly onMessage: (message: SipMessage, path: Path, atMs: number) => void;
   readonly onMalformed: (failure: SipParseFailure, path: Path) => void;
-  /** A stream could not be opened or broke. */
+  /** A connection could not be opened, or broke. */
   readonly onLost: (path: Path, detail: string) => void;
 }
 

@@ -1,6 +1,6 @@
-// A binding at a registrar (RFC 3261, 10.2): made, refreshed at a share of what was granted, removed. Credentials, 423
-// and redirects are followed; everything else that is no 2xx is told, and no further attempt is made until somebody
-// asks for one. Calls come in over the connection that it was made over: when that breaks it is made anew.
+// Maintains a binding at a registrar (RFC 3261, 10.2): creates it, refreshes it after a fraction of the granted time,
+// and removes it. Challenges, 423 and redirects are followed; any other failure is reported and not retried until
+// `refresh` is called. Incoming calls use the binding's connection, so the agent registers again if that breaks.
 
 import type { TimerEntry } from '../base/clock.ts';
 import { contactsOf, numberHeader } from '../wire/sip/headers.ts';
@@ -18,9 +18,9 @@ import { type Hop, transmit } from './transmit.ts';
 import type { NoResponseCause, RegisterInit, Registration, SipFailure } from './types.ts';
 
 const REFRESH_SHARE = 0.8;
-/** Redirects and 423 together, for one attempt. */
+/** Maximum number of redirects and 423 responses in one attempt. */
 const DETOURS_MAX = 5;
-/** A registrar that starts anew loses all connections at once: participants come back spread over this time. */
+/** A restarting registrar drops all connections at once, so re-registrations are spread over this time. */
 const RETURN_WITHIN_MS = 2000;
 
 export class AgentRegistration implements Registration, ClientOwner, Hop, Bound {
@@ -38,10 +38,10 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
   #isRefresh = false;
   #detoursLeft = DETOURS_MAX;
   #pending: OutgoingRequest | null = null;
-  /** `unregister` was called while a request was under way. */
+  /** `unregister` was called while a request was pending. */
   #isLeaving = false;
   #timer: TimerEntry | null = null;
-  /** The path that the binding was made over. */
+  /** The path over which the binding was made. */
   #path: Path | null = null;
 
   constructor(identity: Identity, init: RegisterInit) {
@@ -151,7 +151,7 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
     if (this.#isLeaving) this.unregister();
   }
 
-  /** True: the request is worth another attempt, which differs from this one. */
+  /** Returns true if the request should be retried with modifications. */
   #follow(request: OutgoingRequest, response: SipResponse): boolean {
     const { status } = response;
     if (status === 401 || status === 407) return this.#identity.learnChallenge(request, response);
@@ -184,7 +184,7 @@ export class AgentRegistration implements Registration, ClientOwner, Hop, Bound 
     this.#init.onState({ kind: 'registered', atMs, responseMs: atMs - startedAtMs, expiresS, isRefresh, challenges });
   }
 
-  /** Seconds: of our own Contact among all bindings, else of Expires, else what was asked for (10.2.4). */
+  /** Returns the granted lifetime in seconds: from the agent's Contact, or else from Expires, or else as requested (10.2.4). */
   #granted(response: SipResponse): number {
     const contacts = contactsOf(response);
     const own = parseUri(this.#identity.contactUri);

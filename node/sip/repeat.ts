@@ -1,7 +1,7 @@
-// What the user of a server transaction repeats by itself until somebody confirms it: a 2xx until its ACK (RFC 3261,
-// 13.3.1.4: gaps from T1, doubling up to T2) and a reliable provisional response until its PRACK (RFC 3262, 3: doubling
-// without end). Both give up after 64 * T1. Over reliable transports the 2xx is repeated as well: a proxy further on
-// may be on UDP.
+// Retransmission schedules for responses that the transaction user resends until they are acknowledged. A 2xx is resent
+// until its ACK, with the interval doubling from T1 to T2 (RFC 3261, 13.3.1.4), even over reliable transports because a
+// later hop may use UDP. A reliable provisional response is resent until its PRACK, doubling without a cap (RFC 3262,
+// 3). Both time out after 64 * T1.
 
 import { patienceMs } from './machine.ts';
 import type { SipTimers } from './types.ts';
@@ -25,7 +25,7 @@ export const repeatProvisional = (nowMs: number, timers: SipTimers): Repeat => (
   gapMsMax: Number.POSITIVE_INFINITY,
 });
 
-/** To be called when `repeatWakeAtMs` has come. */
+/** Call this at `retransmissionWakeAtMs`. */
 export function stepRepeat(repeat: Repeat, nowMs: number): 'send' | 'give-up' | 'wait' {
   if (repeat.giveUpAtMs <= nowMs) return 'give-up';
   if (repeat.nextAtMs > nowMs) return 'wait';

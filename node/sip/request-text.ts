@@ -1,13 +1,13 @@
-// The text of a request (RFC 3261, 8.1.1 and 12.2.1.1), by concatenation of parts that agents and dialogs prepared
-// once: most of a generator's work in signalling is here and in the parser. Names are spelled out and one header stands
-// in a line, which derived-request.ts relies on.
+// Builds the text of a request (RFC 3261, 8.1.1 and 12.2.1.1) from parts that agents and dialogs have prepared. This
+// and the parser account for most of the signaling CPU time. Header names are spelled out, one header per line, which
+// derived-request.ts relies on.
 
 import { assert } from '../base/assert.ts';
 import { isToken } from '../wire/sip/text.ts';
 import type { Path } from './path.ts';
 import type { HeaderPair } from './types.ts';
 
-/** What makes a request one of its dialog, or of its agent. */
+/** The fields that tie a request to its dialog or agent. */
 export interface Correspondence {
   readonly requestUri: string;
   /** 'Route: <...>\r\n' lines, or empty. */
@@ -18,7 +18,7 @@ export interface Correspondence {
   readonly callId: string;
 }
 
-/** `lines`: all other headers, each with its line end. The body's length is written in bytes of UTF-8. */
+/** `lines` has all other headers, each with its CRLF. Content-Length counts UTF-8 bytes. */
 export function requestText(
   method: string,
   on: Correspondence,
@@ -34,9 +34,9 @@ export function requestText(
   return `${method} ${on.requestUri} SIP/2.0\r\nVia: ${path.via};branch=${branch};rport\r\nMax-Forwards: 70\r\n${on.routeLines}From: ${on.from}\r\nTo: ${on.to}\r\nCall-ID: ${on.callId}\r\nCSeq: ${cseq} ${method}\r\n${lines}${tail}`;
 }
 
-/** One header line. A value with a line end in it would be somebody else's header. */
+/** Formats one header line. A line break in the value is rejected, because it would inject another header. */
 export function headerLine(name: string, value: string): string {
-  assert(isToken(name) && !/[\r\n]/.test(value), `no header: ${JSON.stringify([name, value])}`);
+  assert(isToken(name) && !/[\r\n]/.test(value), `invalid header: ${JSON.stringify([name, value])}`);
   return `${name}: ${value}\r\n`;
 }
 

@@ -1,5 +1,6 @@
-// The server transactions: INVITE (RFC 3261, 17.2.1 with RFC 6026, 8.5-8.7) and all others (17.2.2). The request was
-// passed to the user when the machine was made. A 2xx is repeated by the user, not here (13.3.1.4): repeat.ts.
+// State machines of the server transactions: INVITE (RFC 3261, 17.2.1, updated by RFC 6026, 8.5 to 8.7) and non-INVITE
+// (17.2.2). The request has already been passed to the transaction user when a machine is created. The user retransmits
+// a 2xx itself (13.3.1.4; retransmission.ts).
 
 import {
   linger,
@@ -16,7 +17,7 @@ import {
 } from './machine.ts';
 import type { SipTimers } from './types.ts';
 
-/** How long the user may think before the client is told 100 (17.2.1), ms. */
+/** How long the transaction user may take before 100 Trying is sent (17.2.1). */
 const SILENCE_MS_MAX = 200;
 
 export function startServer(machine: Machine, nowMs: number): void {
@@ -27,7 +28,7 @@ export function startServer(machine: Machine, nowMs: number): void {
   machine.endAtMs = NEVER;
 }
 
-/** Returns effects: bits of machine.ts. `hasResponse`: something was sent already. */
+/** Returns the effects, as bit flags from machine.ts. `hasResponse` means that a response has been sent. */
 export function stepInviteServer(machine: Machine, event: MachineEvent, nowMs: number, timers: SipTimers, hasResponse: boolean): number {
   switch (machine.state) {
     case 'proceeding':
@@ -80,7 +81,7 @@ function inviteProceeding(machine: Machine, event: MachineEvent, nowMs: number, 
   }
 }
 
-/** Returns effects: bits of machine.ts. */
+/** Returns the effects, as bit flags from machine.ts. */
 export function stepOtherServer(machine: Machine, event: MachineEvent, nowMs: number, timers: SipTimers): number {
   const { state } = machine;
   if (event === 'timer') return machine.endAtMs <= nowMs ? terminate(machine) : 0;

@@ -1,6 +1,6 @@
-// All server transactions of a stack: matches requests to them (RFC 3261, 17.2.3, with the fallback for RFC 2543),
-// absorbs and answers repetitions, steps their machines. It keeps the last response for as long as it may be asked for
-// again. A new request is the caller's to serve.
+// Manages a stack's server transactions. It matches requests (RFC 3261, 17.2.3, with the RFC 2543 fallback), absorbs
+// retransmissions and steps the state machines. The last response is kept as long as it may have to be resent. The
+// caller serves new requests.
 
 import { Wheel, type WheelItem } from '../base/deadlines.ts';
 import type { SipRequest } from '../wire/sip/message.ts';
@@ -24,9 +24,9 @@ import type { Path } from './path.ts';
 import { startServer, stepInviteServer, stepOtherServer } from './server-machines.ts';
 
 export interface ServerOwner {
-  /** The INVITE's ACK, of a 2xx that went out by this transaction. */
+  /** Receives the ACK for a 2xx sent by this transaction. */
   onAck(request: SipRequest, atMs: number): void;
-  /** A failure was never acknowledged (timer H). */
+  /** A failure response was never acknowledged (timer H). */
   onNoAck(atMs: number): void;
 }
 
@@ -42,11 +42,11 @@ export class ServerTransaction implements Machine, WheelItem {
 
   readonly key: string;
   readonly method: string;
-  /** Where responses go (RFC 3261, 18.2.2; RFC 3581). */
+  /** The path for responses (RFC 3261, 18.2.2; RFC 3581). */
   readonly path: Path;
-  /** Where the request came from. */
+  /** The path on which the request arrived. */
   readonly from: Path;
-  /** What responses are written from; null once the final one is out. */
+  /** The request from which responses are built. Null after the final response. */
   request: SipRequest | null;
   lastResponse: Uint8Array | null = null;
   owner: ServerOwner | null = null;
@@ -62,7 +62,7 @@ export class ServerTransaction implements Machine, WheelItem {
   }
 }
 
-/** `method`: of the transaction looked for; an ACK and a CANCEL belong to an INVITE. */
+/** `method` is that of the transaction to find, which is INVITE for an ACK or a CANCEL. */
 function serverKey(request: SipRequest, method: string): string {
   const { via, callId, cseq, fromTag, uri } = request;
   if (isUniqueBranch(via.branch)) return `${via.branch} ${via.host}:${via.port} ${method}`;
@@ -83,7 +83,7 @@ export class ServerTransactions {
     return this.#byKey.size;
   }
 
-  /** True: a repetition or an ACK, and dealt with. */
+  /** Returns true if the request was a retransmission or an ACK of a known transaction, and has been handled. */
   absorb(request: SipRequest, atMs: number): boolean {
     const isAck = request.method === 'ACK';
     const transaction = this.#byKey.get(serverKey(request, isAck ? 'INVITE' : request.method));
@@ -93,14 +93,14 @@ export class ServerTransactions {
     return true;
   }
 
-  /** The INVITE that a CANCEL is for, when it is still known. */
+  /** Returns the INVITE transaction that a CANCEL refers to, if it still exists. */
   inviteOf(cancel: SipRequest): ServerTransaction | undefined {
     return this.#byKey.get(serverKey(cancel, 'INVITE'));
   }
 
   /**
-   * A transaction for a new request. Null when there is no room. `from`: where the request came from, `path`: where its
-   * responses go.
+   * Creates a transaction for a new request, or returns null if the table is full. `from` is the request's path, and
+   * `path` is for the responses.
    */
   serve(request: SipRequest, from: Path, path: Path): ServerTransaction | null {
     if (this.#byKey.size >= this.#init.countMax && !this.#makeRoom()) return null;
@@ -111,7 +111,7 @@ export class ServerTransactions {
     return transaction;
   }
 
-  /** Sends a response; after the final one nothing more. */
+  /** Sends a response. Has no effect after the final one. */
   respond(transaction: ServerTransaction, parts: ResponseParts): void {
     const { request, from } = transaction;
     if (request === null) return;
@@ -121,14 +121,14 @@ export class ServerTransactions {
     this.#step(transaction, status < 200 ? 'provisional' : status < 300 ? 'success' : 'failure', this.#init.clock.nowMs(), null);
   }
 
-  /** The last response once more: a 2xx that lacks its ACK, a reliable provisional that lacks its PRACK. */
+  /** Resends the last response: a 2xx without its ACK, or a reliable provisional response without its PRACK. */
   repeat(transaction: ServerTransaction): void {
     if (transaction.lastResponse === null) return;
     this.#init.count('retransmission-sent', 1);
     transaction.path.send(transaction.lastResponse);
   }
 
-  /** Nobody will answer any more: nothing is kept. One that was answered runs on to its end. */
+  /** Discards a transaction that will never get a final response. One that has it runs to completion. */
   abandon(transaction: ServerTransaction): void {
     if (transaction.request === null || transaction.state === 'terminated') return;
     terminate(transaction);

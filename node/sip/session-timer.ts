@@ -1,5 +1,5 @@
-// Session timers (RFC 4028) as arithmetic: what a request asks for, what is agreed on, when to refresh and when to give
-// up. The call performs it.
+// Pure calculations for session timers (RFC 4028): the headers to send, the negotiated interval and refresher, and the
+// times to refresh and to expire. The call acts on the results.
 
 import { formatSessionExpires, parseMinSe, parseSessionExpires, tokenList } from '../wire/sip/headers.ts';
 import { headerOf, type SipHeader, type SipMessage, type SipRequest, type SipResponse } from '../wire/sip/message.ts';
@@ -9,22 +9,22 @@ import type { SessionTimerWish } from './types.ts';
 export interface Session {
   readonly intervalMs: number;
   readonly isRefresher: boolean;
-  /** Infinity where the peer refreshes. */
+  /** Infinity if the peer is the refresher. */
   refreshAtMs: number;
-  /** When it counts as dead (section 10). */
+  /** When the session counts as expired (section 10). */
   readonly deadAtMs: number;
 }
 
-/** Section 4: shorter intervals may be refused by anybody. */
+/** Any element may reject shorter intervals (section 4). */
 const INTERVAL_S_MIN = 90;
 
-/** `expiresS`: the wish, or what a 422 demanded. */
+/** `expiresS` is the configured interval, or the one that a 422 required. */
 export function sessionLines(wish: SessionTimerWish, expiresS: number): string {
   const refresher = wish.refresher === 'local' ? 'uac' : 'uas';
   return `Session-Expires: ${formatSessionExpires({ seconds: expiresS, refresher })}\r\nMin-SE: ${wish.minS}\r\n`;
 }
 
-/** Seconds that a 422 demands (section 7.4); null when it does not say. */
+/** Returns the Min-SE of a 422 in seconds (section 7.4), or null if it has none. */
 export function demandedSeconds(response: SipResponse): number | null {
   const value = headerOf(response, 'min-se');
   return value === undefined ? null : parseMinSe(value);
@@ -36,10 +36,10 @@ export function session(intervalS: number, isRefresher: boolean, nowMs: number):
   return { intervalMs, isRefresher, refreshAtMs, deadAtMs: nowMs + deadAfterMs(intervalMs) };
 }
 
-/** Section 10: a BYE this long after the last refresh, so that it arrives before the session ends everywhere. */
+/** The BYE is sent this long after the last refresh, so that it arrives before the session expires (section 10). */
 const deadAfterMs = (intervalMs: number): number => intervalMs - Math.min(32_000, intervalMs / 3);
 
-/** What a 2xx to our request agreed on; null: no timer (section 7.2). */
+/** Returns the timer negotiated by a 2xx to a local request, or null if there is none (section 7.2). */
 export function sessionOfAnswer(response: SipResponse, nowMs: number): Session | null {
   const agreed = agreedIn(response);
   return agreed === null ? null : session(agreed.seconds, agreed.refresher !== 'uas', nowMs);
@@ -51,16 +51,16 @@ function agreedIn(message: SipMessage): { readonly seconds: number; readonly ref
 }
 
 export type SessionReply =
-  /** Below what we accept: 422 with Min-SE. */
+  /** The interval is too short, so the response is 422 with Min-SE. */
   | { readonly kind: 'too-small'; readonly minS: number }
   | { readonly kind: 'none' }
   | { readonly kind: 'agreed'; readonly intervalS: number; readonly refresher: 'uac' | 'uas' };
 
-/** What we, as server, make of a request (section 9); `wish`: ours, null where the agent does not support timers. */
+/** Negotiates the timer for an incoming request (section 9). `options` is null if the agent has no session timer configured. */
 export function replyTo(request: SipRequest, wish: SessionTimerWish | null): SessionReply {
   const supportsTimer = tokenList(request, 'supported').has('timer') || tokenList(request, 'require').has('timer');
   const asked = agreedIn(request);
-  // Who requires it gets it, as they ask for it; we have no wish of our own.
+  // Without local options, a timer is used only if the peer requires it, and on the peer's terms.
   if (wish === null) {
     if (asked === null || !tokenList(request, 'require').has('timer')) return { kind: 'none' };
     if (asked.seconds < INTERVAL_S_MIN) return { kind: 'too-small', minS: INTERVAL_S_MIN };
@@ -72,12 +72,12 @@ export function replyTo(request: SipRequest, wish: SessionTimerWish | null): Ses
   const floorS = Math.max(INTERVAL_S_MIN, wish.minS, (minSe === undefined ? null : parseMinSe(minSe)) ?? 0);
   const wishS = Math.max(wish.expiresS, floorS);
   const intervalS = asked === null ? wishS : Math.min(asked.seconds, wishS);
-  // Who cannot refresh is not asked to; else the client's word counts, then our wish.
+  // A peer without timer support is never the refresher. Otherwise its choice takes precedence over the local one.
   const wished = wish.refresher === 'local' ? 'uas' : 'uac';
   return { kind: 'agreed', intervalS, refresher: supportsTimer ? (asked?.refresher ?? wished) : 'uas' };
 }
 
-/** What our 2xx says about it. */
+/** Returns the session timer headers for a 2xx. */
 export function timerHeaders(reply: SessionReply): readonly SipHeader[] {
   if (reply.kind !== 'agreed') return [];
   const expires = { name: 'session-expires', value: formatSessionExpires({ seconds: reply.intervalS, refresher: reply.refresher }) };

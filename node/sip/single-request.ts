@@ -1,5 +1,4 @@
-// A request of its own, outside of any dialog (RFC 3261, 8.1): OPTIONS, MESSAGE. One question, one answer, credentials
-// where they are asked for.
+// Sends one out-of-dialog request (RFC 3261, 8.1), such as OPTIONS or MESSAGE, and answers any digest challenge.
 
 import type { SipResponse } from '../wire/sip/message.ts';
 import { SDP_TYPE } from './body.ts';

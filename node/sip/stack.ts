@@ -1,5 +1,4 @@
-// Makes a stack: sockets, tables, and the thread between them. It decides the defaults of its bounds; the work is in
-// the files that it puts together.
+// Creates a SIP stack: opens its sockets, creates its tables and connects them. It also defines the default limits.
 
 import { Wheel } from '../base/deadlines.ts';
 import { Agent } from './agent.ts';
@@ -17,7 +16,7 @@ import type { SipAgentInit, SipLimits, SipStack, SipStackInit } from './types.ts
 import { UdpPort } from './udp-port.ts';
 
 const defaultLimits: SipLimits = {
-  // Each lingers for 32 s after its end and takes about 520 bytes then; at 10,000 calls a second that is 640,000.
+  // A transaction lingers for 32 s after it ends and then uses about 520 bytes. At 10,000 calls per second, 640,000 linger.
   transactions: 1_000_000,
   calls: 100_000,
   connections: 20_000,
@@ -27,7 +26,7 @@ const defaultLimits: SipLimits = {
   partialMessageMs: 32_000,
 };
 
-/** Rejects with the socket's error when the local address cannot be had. */
+/** Rejects with the socket error if the local address cannot be bound. */
 export async function createSipStack(init: SipStackInit): Promise<SipStack> {
   const core = createCore(init);
   const events: PortEvents = {
@@ -80,7 +79,7 @@ export async function createSipStack(init: SipStackInit): Promise<SipStack> {
   };
 }
 
-/** `shared`: the stack's port, for one of an agent's own; null for the stack's. */
+/** `shared` is the stack's port when opening an agent's dedicated one, and null when opening the stack's. */
 async function openPort(init: SipStackInit, core: Core, events: PortEvents, shared: Port | null): Promise<Port> {
   const { network, tls, keepAliveMs = 0, onCount: count } = init;
   const { host, transport, port = 0, advertisedHost = host } = init.local;

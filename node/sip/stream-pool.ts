@@ -1,7 +1,6 @@
-// The TCP and TLS connections of one local port: one to each remote address and transport, opened when something is to
-// be sent there and kept for the next (RFC 3261, 18.1.1, 18.2.2); those that peers opened to us, used as well for what
-// goes to their address; a sweep that closes half-open ones and keeps idle ones alive. Connections are counted, and so
-// is how they end.
+// Pools the TCP and TLS connections of one local port, one per remote address and transport (RFC 3261, 18.1.1 and
+// 18.2.2). Connections are opened on demand and reused, as are those that peers opened. A periodic sweep closes
+// half-open connections and keeps idle ones alive. Connection failures are counted.
 
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
@@ -13,11 +12,11 @@ import type { SipCountKind, SipLimits, SipTls, SipTransportName } from './types.
 
 export interface StreamPoolInit {
   readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
-  /** IP literal that connections leave from and come to. */
+  /** Local IP literal for outgoing and incoming connections. */
   readonly host: string;
   readonly tls: SipTls | undefined;
   readonly limits: SipLimits;
-  /** 0: never. */
+  /** 0 disables keep-alives. */
   readonly keepAliveMs: number;
   readonly events: PortEvents;
   readonly count: (kind: SipCountKind, count: number) => void;
@@ -29,19 +28,19 @@ export class StreamPool {
   readonly #init: StreamPoolInit;
   readonly #byAddress = new Map<string, Connection>();
   readonly #all = new Map<Connection, { readonly key: string; deadline: TimerEntry | null }>();
-  /** Sockets below TLS connections that came in, from their first moment to their end. */
+  /** The raw sockets of incoming TLS connections, from accept to close. */
   readonly #handshakes = new Set<Socket>();
   #server: Server | null = null;
   #sweep: TimerEntry | null = null;
   #isClosed = false;
-  /** The told port cannot be used again yet: after a connection that we closed, for a minute. */
+  /** The advertised port cannot be reused yet, as for a minute after a locally closed connection (TIME_WAIT). */
   #isPortBusy = false;
 
   constructor(init: StreamPoolInit) {
     this.#init = init;
   }
 
-  /** IP literal that connections leave from. */
+  /** Local IP literal for outgoing connections. */
   get host(): string {
     return this.#init.host;
   }
@@ -50,7 +49,10 @@ export class StreamPool {
     return this.#all.size;
   }
 
-  /** Resolves with the port it listens on; rejects with the socket's error. `owner` is known only after that. */
+  /**
+   * Resolves to the listening port, or rejects with the socket error. `owner` is a function, because the port object is
+   * created afterwards.
+   */
   listen(transport: Stream, port: number, owner: () => Port): Promise<number> {
     const { tls, host, limits } = this.#init;
     const accept = (socket: Socket): void => this.#accept(socket, transport, owner());
@@ -60,7 +62,7 @@ export class StreamPool {
         : createTlsServer({ cert: tls?.cert, key: tls?.key, handshakeTimeout: limits.connectTimeoutMs }, accept);
     this.#server = server;
     if (transport === 'tls') server.on('connection', (socket: Socket) => this.#watchHandshake(socket));
-    // A client that breaks its TLS handshake off.
+    // A client aborted its TLS handshake.
     server.on('tlsClientError', () => this.#init.count('connection-lost', 1));
     return new Promise((resolve, reject) => {
       server.once('error', reject);
@@ -71,9 +73,9 @@ export class StreamPool {
     });
   }
 
-  /** Throws when there is no room for another connection. */
+  /** Throws if the connection limit is reached. */
   pathTo(transport: SipTransportName, host: string, port: number, owner: Port): Path {
-    if (transport === 'udp') throw new Error('no UDP socket here');
+    if (transport === 'udp') throw new Error('this port has no UDP socket');
     const key = keyOf(transport, host, port);
     const known = this.#byAddress.get(key);
     if (known !== undefined) return known;
@@ -98,7 +100,7 @@ export class StreamPool {
     return connection;
   }
 
-  /** What has not said anything yet is a connection as well: bounded, and closed with the pool. */
+  /** Connections still in their handshake are also limited, and closed with the pool. */
   #watchHandshake(socket: Socket): void {
     if (this.#handshakes.size >= this.#init.limits.connections) {
       this.#init.count('overload', 1);

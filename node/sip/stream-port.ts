@@ -1,14 +1,13 @@
-// The port of a stack that speaks TCP or TLS: a listener, where there can be one, and the pool of connections. An agent
-// with a port of its own has its own connections and the stack's listener: what peers open goes there. TLS without a
-// certificate cannot listen. Its connections leave from one port, which is told as ours: who wants to call looks for a
-// connection from there (RFC 5923), and finds the one that we keep open.
+// The port of a TCP or TLS stack: a listener, if possible, and the connection pool. An agent with a dedicated port has
+// separate connections but shares the stack's listener. TLS without a certificate cannot listen; its connections then
+// originate from the advertised port, so that a caller reuses the open connection (RFC 5923).
 
 import { createServer } from 'node:net';
 import type { Path, Port } from './path.ts';
 import type { StreamPool } from './stream-pool.ts';
 import type { SipTransportName } from './types.ts';
 
-/** A port that connections can leave from: free now, and not given to others for a while. */
+/** Finds a source port that is free now and that the kernel will not reassign soon. */
 function freePort(host: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const server = createServer().once('error', reject);
@@ -28,7 +27,7 @@ export class StreamPort implements Port {
     this.#streams = streams;
   }
 
-  /** `port` null: does not listen. Rejects with the socket's error. */
+  /** Does not listen if `port` is null. Rejects with the socket error. */
   static async open(advertisedHost: string, transport: 'tcp' | 'tls', port: number | null, streams: StreamPool): Promise<StreamPort> {
     let opened: StreamPort | null = null;
     const listening = port === null ? await freePort(streams.host) : await streams.listen(transport, port, () => opened as StreamPort);

@@ -1,6 +1,5 @@
-// Gets a request on its way: finds the next hop's path, writes the text with a fresh branch, starts the transaction.
-// Nothing is called back within the call itself, so that whoever sends can finish first. Requests over 1300 bytes go by
-// TCP where that is wanted (RFC 3261, 18.1.1).
+// Sends a request: resolves the path to the next hop, builds the text with a new branch, and starts the transaction.
+// The owner is never called back synchronously. Requests over 1300 bytes use TCP if that is enabled (RFC 3261, 18.1.1).
 
 import type { ClientOwner, OutgoingRequest } from './client-transactions.ts';
 import type { Core } from './core.ts';
@@ -9,16 +8,16 @@ import { type Correspondence, requestText } from './request-text.ts';
 import type { NoResponseCause } from './types.ts';
 
 export interface Hop extends Correspondence {
-  /** URI that the packet goes to: route, proxy or target. */
+  /** URI of the next hop: a route, the proxy or the target. */
   readonly hopUri: string;
 }
 
-/** Larger requests risk fragments: the MTU less 200 bytes, 1300 where it is not known. */
+/** Larger requests risk fragmentation. The limit is the MTU minus 200 bytes, or 1300 if the MTU is unknown. */
 const LARGE_BYTES = 1300;
-/** Next hops remembered for a port: contacts of peers come and go. */
+/** Size of each port's next-hop cache, which would otherwise grow with every peer's Contact. */
 const PATHS_MAX = 10_000;
 
-/** Calls back with a path, at once where the hop is known; else with what is wrong. */
+/** Calls back with the path to a hop, synchronously if it is cached, or with an error. */
 export function withPath(
   core: Core,
   port: Port,
@@ -36,7 +35,7 @@ export function withPath(
       cause = 'transport';
       path = port.pathTo(destination.transport, destination.host, destination.port);
     } catch (error) {
-      // Nobody invited us there, the table of addresses is full, or the family is not that of the socket.
+      // The address is not an allowed target, the address table is full, or the family does not match the socket.
       return done(null, error instanceof Error ? error.message : String(error), cause);
     }
     remember(core, port, hopUri, path);
@@ -59,7 +58,7 @@ function remember(core: Core, port: Port, hopUri: string, path: Path): void {
   paths.set(hopUri, path);
 }
 
-/** `credentials`: Authorization lines for this attempt. The result, good or bad, goes to `owner`. */
+/** `credentials` has the Authorization lines for this attempt. `owner` receives the result. */
 export function transmit(core: Core, port: Port, hop: Hop, request: OutgoingRequest, credentials: string, owner: ClientOwner): void {
   const known = knownPath(core, port, hop.hopUri);
   if (known !== null) return start(core, known, hop, request, credentials, owner);
@@ -97,9 +96,7 @@ function failLater(core: Core, request: OutgoingRequest, cause: NoResponseCause,
   });
 }
 
-/**
- * A message that belongs to no transaction: the ACK of a 2xx. What cannot be sent is counted; the 2xx will come again.
- */
+/** Sends a message outside any transaction: the ACK for a 2xx. A failure is only counted, because the 2xx will be retransmitted. */
 export function transmitAlone(core: Core, port: Port, hop: Hop, write: (path: Path) => string): void {
   withPath(core, port, hop.hopUri, (path) => {
     if (path === null || core.isClosed || !path.send(write(path))) core.count('send-failed', 1);

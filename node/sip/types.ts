@@ -1,7 +1,6 @@
-// The face of the SIP stack: what an endpoint type asks of it and what it is told. A stack is one group's signalling in
-// one worker (its sockets, transactions, timers); an agent is one participant; a call is one dialog with its INVITE.
-// Everything is told through plain callbacks, with the clock time of the packet that caused it, so that latencies count
-// from due times. Nothing here throws for what a peer does.
+// Public interface of the SIP stack. A stack holds one group's signaling in one worker (sockets, transactions, timers),
+// an agent is one participant, and a call is one dialog with its INVITE. Events are delivered through callbacks, with
+// the clock time of the packet that caused them. Peer behavior never causes an exception.
 
 import type { Clock } from '../base/clock.ts';
 import type { Trace } from '../base/trace.ts';
@@ -11,39 +10,39 @@ import type { SipRequest } from '../wire/sip/message.ts';
 export type SipTransportName = 'udp' | 'tcp' | 'tls';
 export type HeaderPair = readonly [name: string, value: string];
 
-/** RFC 3261, 17: round-trip estimate, longest retransmission gap, longest life of a message in the network; ms. */
+/** RFC 3261, 17: the round-trip estimate, the maximum retransmission interval, and the maximum lifetime of a message in the network. */
 export interface SipTimers {
   readonly t1Ms: number;
   readonly t2Ms: number;
   readonly t4Ms: number;
 }
 
-/** What the stack keeps at most. Overflow is counted, and the newcomer refused (503) or failed ('overload'). */
+/** Anything beyond a limit is counted, and is rejected (503) or fails ('overload'). */
 export interface SipLimits {
-  /** Client and server transactions together, lingering ones included. */
+  /** Client and server transactions, including lingering ones. */
   readonly transactions: number;
   readonly calls: number;
   readonly connections: number;
-  /** Bytes waiting in one connection before it counts as stuck. */
+  /** Queued bytes at which a connection counts as stuck. */
   readonly connectionQueueBytes: number;
-  /** One message over TCP or TLS. */
+  /** Maximum size of a message over TCP or TLS. */
   readonly messageBytes: number;
   readonly connectTimeoutMs: number;
-  /** A stream that holds half a message this long is closed. */
+  /** A connection whose message stays incomplete for this long is closed. */
   readonly partialMessageMs: number;
 }
 
 export interface SipTls {
-  /** PEM. Without certificate and key nobody can connect to us: requests come in over the connections we opened. */
+  /** PEM. Without a certificate and key the stack cannot listen, and receives requests only over connections that it opened. */
   readonly cert?: string;
   readonly key?: string;
   readonly ca?: string;
-  /** False: any certificate will do (test targets). */
+  /** If false, any certificate is accepted (for test targets). */
   readonly isVerified: boolean;
   readonly serverName?: string;
 }
 
-/** Things that happened outside of any call, to be counted. 'malformed-KIND': see SipParseFailure. */
+/** Counted events that belong to no call. For 'malformed-KIND', see SipParseFailure. */
 export type SipCountKind =
   | 'stray-response'
   | 'stray-request'
@@ -67,43 +66,43 @@ export type SipCountKind =
 export interface SipStackInit {
   readonly trace?: Trace | undefined;
   readonly clock: Pick<Clock, 'nowMs' | 'at' | 'cancel'>;
-  /** 0 <= x < 1. */
+  /** Returns a number in [0, 1). */
   readonly random: () => number;
   readonly network: UdpNetwork;
   readonly local: {
-    /** IP literal to bind to; also what Via and Contact say, unless `advertisedHost` is there. */
+    /** IP literal to bind to. Also used in Via and Contact, unless `advertisedHost` is set. */
     readonly host: string;
-    /** 0 or absent: any free one. */
+    /** 0 or absent picks any free port. */
     readonly port?: number;
-    /** What requests leave by when the URI does not say. */
+    /** Default transport for URIs that do not specify one. */
     readonly transport: SipTransportName;
     readonly advertisedHost?: string;
   };
   readonly tls?: SipTls;
   readonly timers?: Partial<SipTimers>;
   readonly limits?: Partial<SipLimits>;
-  /** Requests over 1300 bytes go by TCP (RFC 3261, 18.1.1). Off: they go by UDP and are counted ('large-request'). */
+  /** Sends requests over 1300 bytes by TCP (RFC 3261, 18.1.1). Otherwise they use UDP and are counted as 'large-request'. */
   readonly largeByTcp?: boolean;
-  /** CRLF CRLF on idle connections this often (RFC 5626, 3.5.1); 0 or absent: never. */
+  /** Interval for CRLF CRLF keep-alives on idle connections (RFC 5626, 3.5.1). 0 or absent disables them. */
   readonly keepAliveMs?: number;
-  /** Name to IP literal; answers are kept for the life of the stack. */
+  /** Resolves a hostname to an IP address. Results are cached for the life of the stack. */
   readonly lookup: (host: string) => Promise<string>;
   /**
-   * Asked once for each next hop (target, redirect, route, a peer's Contact) before anything is sent there; it throws,
-   * with the reason, for where nobody invited us, and the request then fails with 'not-admitted'. Responses go back to
-   * where their requests came from, unasked. Absent: all go.
+   * Called once for each next hop (target, redirect, route, a peer's Contact) before anything is sent to it. It throws
+   * if the hop is not an allowed target, and the request then fails with 'not-admitted'. Responses are not checked. If
+   * absent, all hops are allowed.
    */
   readonly admit?: (host: string, port: number) => void;
   readonly onCount: (kind: SipCountKind, count: number) => void;
 }
 
 export interface SipStack {
-  /** Opens the agent's own socket where it asked for one: rejects with the socket's error. */
+  /** Creates an agent, with a dedicated socket if requested. Rejects with the socket error. */
   readonly createAgent: (init: SipAgentInit) => Promise<SipAgent>;
-  /** Host and port that Via and Contact of the shared socket name. */
+  /** Host and port of the shared socket, as used in Via and Contact. */
   readonly local: { readonly host: string; readonly port: number };
   readonly gauges: () => SipGauges;
-  /** No message is sent any more, no callback called; sockets are closed, timers cancelled. */
+  /** Stops all messages and callbacks, closes the sockets and cancels the timers. */
   readonly close: () => Promise<void>;
 }
 
@@ -120,59 +119,56 @@ export type CreateSipStack = (init: SipStackInit) => Promise<SipStack>;
 export interface SipAgentInit {
   /** Address of record, a URI: sip:alice@example.test. */
   readonly aor: string;
-  /** User part of Contact: what requests for this agent are found by on a shared socket. Unique in the stack. */
+  /** User part of the Contact, which routes requests to this agent on a shared socket. Must be unique in the stack. */
   readonly contactUser: string;
   readonly displayName?: string;
   readonly auth: { readonly user: string; readonly password: string; readonly realm?: string } | null;
-  /** URI that all requests outside of dialogs go through, e.g. sip:10.0.0.1:5060;lr. */
+  /** URI of the proxy for all out-of-dialog requests, e.g. sip:10.0.0.1:5060;lr. */
   readonly outboundProxy: string | null;
   readonly localSocket: 'shared' | 'own';
-  /** Put into every request. */
+  /** Added to every request. */
   readonly headers?: readonly HeaderPair[];
   readonly userAgentName: string;
-  /** RFC 4028; null: not supported, peers' wishes are left to them. */
+  /** Session timer (RFC 4028). If null, a timer is used only when the peer requires it. */
   readonly sessionTimer?: SessionTimerWish | null;
-  /** RFC 3262 as caller: 'supported' offers it, 'required' insists, 'off' (the default) does not mention it. */
+  /** Use of RFC 3262 as the caller: 'supported' offers it, 'required' requires it, and 'off' (the default) omits it. */
   readonly reliableProvisionals?: 'off' | 'supported' | 'required';
-  /** Absent: calls are refused with 480. */
+  /** If absent, calls are rejected with 480. */
   readonly onInvite?: (call: IncomingCall) => void;
-  /** A MESSAGE outside of a dialog; it was answered 200. */
+  /** Receives an out-of-dialog MESSAGE, which already has its 200 response. */
   readonly onMessage?: (text: string, request: SipRequest) => void;
 }
 
 export interface SessionTimerWish {
   readonly expiresS: number;
-  /** At least 90 by the RFC. */
+  /** The RFC requires at least 90. */
   readonly minS: number;
   readonly refresher: 'local' | 'remote';
   readonly refreshBy: 'update' | 'invite';
 }
 
 export interface SipAgent {
-  /** URI in Contact. */
+  /** The URI in the Contact header. */
   readonly contactUri: string;
   readonly register: (init: RegisterInit) => Registration;
   readonly invite: (init: InviteInit) => OutgoingCall;
-  /** OPTIONS, MESSAGE ... outside of a dialog. */
+  /** Sends an out-of-dialog request, such as OPTIONS or MESSAGE. */
   readonly request: (init: RequestInit) => void;
-  /** Its network was gone for a moment: calls end without a word to the peer, own connections too, and it registers anew. */
+  /** Simulates a brief network outage: calls and dedicated connections end without notifying the peer, and the agent registers again. */
   readonly cut: () => void;
-  /**
-   * Drops its calls and registration without a word to anybody, closes its own socket. `unregister` and `bye` come
-   * first.
-   */
+  /** Silently drops all calls and registrations, and closes a dedicated socket. For a graceful close, hang up and unregister first. */
   readonly close: () => void;
 }
 
-/** Why something did not come about, as one word for the report. */
+/** The cause of a failure, as it appears in the report. */
 export type SipFailureCause =
-  /** Timer B, F or H: no answer at all, or none after a provisional one. */
+  /** Timer B, F or H: no response, or no final response after a provisional one. */
   | 'timeout'
-  /** Could not be sent: connection refused, name unknown. */
+  /** The request could not be sent: connection refused or unknown host. */
   | 'transport'
-  /** Was not sent, because `admit` refused the destination. */
+  /** The request was not sent, because `admit` rejected the destination. */
   | 'not-admitted'
-  /** A second challenge for credentials that were already answered, or 403 to them, or none to give. */
+  /** The credentials were challenged again or got a 403, or there were none to send. */
   | 'auth-rejected'
   | 'cancelled'
   | 'busy'
@@ -180,26 +176,26 @@ export type SipFailureCause =
   | 'not-found'
   | 'unavailable'
   | 'redirect-limit'
-  /** Another 4xx, 5xx, 6xx. */
+  /** Any other 4xx, 5xx or 6xx. */
   | 'rejected'
   | 'server-error'
-  /** 422, 421, 420 that could not be agreed on, a 2xx without SDP ... */
+  /** A 420, 421 or 422 that could not be resolved, a 2xx without SDP, or similar. */
   | 'protocol'
-  /** Our own limits. */
+  /** A local limit was reached. */
   | 'overload';
 
 export type NoResponseCause = Extract<SipFailureCause, 'timeout' | 'transport' | 'not-admitted' | 'overload'>;
 
 export interface SipFailure {
   readonly cause: SipFailureCause;
-  /** Null when there was no response. */
+  /** Null if there was no response. */
   readonly status: number | null;
-  /** Reason phrase, or what the transport said. */
+  /** The reason phrase, or the transport error. */
   readonly reason: string;
-  /** Of a Retry-After header. */
+  /** From the Retry-After header. */
   readonly retryAfterMs: number | null;
   readonly atMs: number;
-  /** Since the start (`dueMs` where given). */
+  /** Measured from the start, or from `dueMs` if given. */
   readonly responseMs: number;
 }
 
@@ -207,9 +203,9 @@ export interface RegisterInit {
   /** Request-URI: sip:registrar.test. */
   readonly registrar: string;
   readonly expiresS: number;
-  /** Response times count from here; absent: from now. */
+  /** Start time for response times. Defaults to now. */
   readonly dueMs?: number;
-  /** Share of the granted time after which it is refreshed; absent: 0.8. */
+  /** Fraction of the granted time after which the registration is refreshed. Defaults to 0.8. */
   readonly refreshShare?: number;
   readonly onState: (event: RegistrationEvent) => void;
 }
@@ -221,17 +217,17 @@ export type RegistrationEvent =
       readonly responseMs: number;
       readonly expiresS: number;
       readonly isRefresh: boolean;
-      /** How often credentials were asked for on the way. */
+      /** Number of challenges that were answered. */
       readonly challenges: number;
     }
-  /** Not registered (any more); no further attempt is made unless `refresh` is called. */
+  /** The agent is unregistered, and does not retry unless `refresh` is called. */
   | ({ readonly kind: 'failed'; readonly isRefresh: boolean } & SipFailure)
-  /** Last event: the answer to `unregister`, or its failure (the binding then expires by itself). */
+  /** The last event: the response to `unregister`, or its failure, in which case the binding expires later. */
   | { readonly kind: 'unregistered'; readonly atMs: number; readonly responseMs: number; readonly status: number | null };
 
 export interface Registration {
   readonly state: () => 'registering' | 'registered' | 'failed' | 'unregistering' | 'unregistered';
-  /** Now, whatever the timer says; also after a failure. */
+  /** Refreshes immediately, or retries after a failure. */
   readonly refresh: () => void;
   readonly unregister: () => void;
 }
@@ -242,23 +238,17 @@ export interface InviteInit {
   readonly sdp: string;
   readonly headers?: readonly HeaderPair[];
   readonly dueMs?: number;
-  /** Redirects (3xx) followed at most; absent: 5. */
+  /** Maximum number of redirects (3xx) to follow. Defaults to 5. */
   readonly redirectsMax?: number;
   readonly onEvent: CallListener;
 }
 
 export type CallListener = (event: CallEvent, call: SipCall) => void;
 
-/**
- * Of a call the last event is 'failed' (it never stood) or 'ended' (it stood), and one of them always comes, unless
- * agent or stack is closed.
- */
+/** A call's last event is always 'failed' (never established) or 'ended', unless the agent or stack is closed. */
 export type CallEvent =
   | { readonly kind: 'trying'; readonly atMs: number; readonly responseMs: number }
-  /**
-   * 180, 183 ...: also several, from several branches. One that overtook its 200 is counted ('late-response') and not
-   * told.
-   */
+  /** A 180, 183 or similar. Forks may cause several. One that arrives after its 200 is only counted, as 'late-response'. */
   | {
       readonly kind: 'ringing';
       readonly status: number;
@@ -267,31 +257,22 @@ export type CallEvent =
       readonly atMs: number;
       readonly responseMs: number;
     }
-  /**
-   * Our INVITE got its 2xx (ACK is sent already), or the answer we gave got its ACK. `sdp`: the peer's, as answer or
-   * offer.
-   */
+  /** The local INVITE got its 2xx (the ACK is already sent), or the local 2xx got its ACK. `sdp` is the peer's answer or offer. */
   | { readonly kind: 'answered'; readonly status: number; readonly sdp: string; readonly atMs: number; readonly responseMs: number }
   | ({ readonly kind: 'failed' } & SipFailure)
-  /** `responseMs`: BYE to its final response, where we sent it; null for the others, and when none came. */
+  /** `responseMs` is the time from a local BYE to its final response, or null if there was no such response. */
   | {
       readonly kind: 'ended';
       readonly by: 'local' | 'remote' | 'timeout' | 'session-timer' | 'transport' | 'protocol' | 'cut';
       readonly reason: string;
       readonly atMs: number;
       readonly responseMs: number | null;
-      /** The status with which the peer rejected our BYE. The call is over nonetheless. */
+      /** The status with which the peer rejected the BYE. The call ends regardless. */
       readonly rejectedWith?: number;
     }
-  /**
-   * Re-INVITE or UPDATE with an offer: to be answered, at once or later. Without a listener the last local SDP is given
-   * again.
-   */
+  /** A re-INVITE or UPDATE with an offer, which must be answered now or later. Without a listener, the last local SDP is resent. */
   | { readonly kind: 'offer'; readonly method: 'INVITE' | 'UPDATE'; readonly sdp: string; readonly atMs: number; readonly offer: PeerOffer }
-  /**
-   * Final response to a request of ours within the call (INVITE, UPDATE, INFO, OPTIONS, not BYE); status null: none
-   * came.
-   */
+  /** The final response to a local in-call request (INVITE, UPDATE, INFO or OPTIONS, but not BYE). `status` is null if none arrived. */
   | {
       readonly kind: 'response';
       readonly method: 'INVITE' | 'UPDATE' | 'INFO' | 'OPTIONS' | 'MESSAGE';
@@ -305,7 +286,7 @@ export type CallEvent =
 
 export interface PeerOffer {
   readonly answer: (sdp: string) => void;
-  /** 488 unless said otherwise: the session stays as it was. */
+  /** Rejects the offer, by default with 488. The session is unchanged. */
   readonly reject: (status?: number) => void;
 }
 
@@ -313,19 +294,16 @@ export interface SipCall {
   readonly direction: 'out' | 'in';
   readonly callId: string;
   readonly state: () => 'early' | 'established' | 'ending' | 'over';
-  /** Clock time of the INVITE (out: sent or due, in: received). */
+  /** Clock time at which the INVITE was sent or scheduled (outgoing), or received (incoming). */
   readonly startedAtMs: number;
   /** URI of the peer, as in To or From. */
   readonly remoteUri: string;
   /**
-   * Out and early: CANCEL, ends with failed 'cancelled'. Established: BYE. In and early: 480. Safe at any time.
-   * `reason`: a Reason header's value.
+   * Sends a BYE if established, a CANCEL if outgoing (the call fails with 'cancelled'), or a 480 if incoming. Safe at
+   * any time. `reason` is the value of a Reason header.
    */
   readonly hangUp: (reason?: string) => void;
-  /**
-   * A new offer. Glare (491, and 500 with a short Retry-After) is waited out and tried again by itself; the result is a
-   * 'response' event.
-   */
+  /** Sends a new offer, and retries automatically after glare (491, or 500 with a short Retry-After). The result is a 'response' event. */
   readonly reinvite: (sdp: string) => void;
   readonly update: (sdp?: string) => void;
   readonly info: (contentType: string, body: string) => void;
@@ -339,12 +317,13 @@ export interface OutgoingCall extends SipCall {
 export interface IncomingCall extends SipCall {
   readonly direction: 'in';
   readonly request: SipRequest;
-  /** The offer; null when the INVITE had none (then our answer is the offer, and the ACK brings the peer's answer). */
+  /** The offer, or null if the INVITE had none. The local 2xx then carries the offer, and the ACK the answer. */
   readonly sdp: string | null;
-  /** Must be called within `onInvite`; later events go there. */
+  /** Sets the listener for later events. Must be called within `onInvite`. */
   readonly listen: (onEvent: CallListener) => void;
   /**
-   * 180 unless said otherwise. Reliable only where the caller supports it (100rel); it then repeats until its PRACK.
+   * Sends a provisional response, by default 180. It is reliable only if the caller supports 100rel, and is then
+   * retransmitted until its PRACK.
    */
   readonly ring: (status?: number, options?: { readonly isReliable?: boolean; readonly sdp?: string }) => void;
   readonly answer: (sdp: string) => void;
@@ -361,7 +340,7 @@ export interface RequestInit {
   readonly onResult: (result: RequestResult) => void;
 }
 
-/** A final response, whatever its status, or none at all. */
+/** A final response with any status, or the lack of one. */
 export type RequestResult =
   | { readonly status: number; readonly reason: string; readonly atMs: number; readonly responseMs: number; readonly cause: null }
   | ({ readonly status: null } & Omit<SipFailure, 'status'>);

@@ -1,6 +1,5 @@
-// A local UDP socket as a port of the stack: datagrams in, datagrams out. Keep-alives are swallowed here. Streams that
-// go with the socket (a URI that says transport=tcp, requests too large for a datagram) are passed to the pool it was
-// given.
+// A local UDP socket as a port of the SIP stack. Keep-alives are counted and discarded here. Messages that need a
+// connection (transport=tcp in the URI, or a large request) go to the port's connection pool.
 
 import type { NetAddress, UdpNetwork, UdpSocket } from '../media/udp.ts';
 import { parseSip } from '../wire/sip/parse.ts';
@@ -10,9 +9,9 @@ import type { StreamPool } from './stream-pool.ts';
 import { traceSipText } from './trace.ts';
 import type { SipCountKind, SipTransportName } from './types.ts';
 
-/** What IPv4 carries in one datagram. */
+/** Maximum UDP payload over IPv4. */
 const DATAGRAM_BYTES_MAX = 65_507;
-/** Paths are cheap to make again; strangers who send from many ports must not pile up. */
+/** Size of the path cache. Paths are cheap to recreate, and senders that use many ports must not exhaust memory. */
 const PATHS_MAX = 20_000;
 const scratch = Buffer.allocUnsafeSlow(DATAGRAM_BYTES_MAX * 3);
 
@@ -62,7 +61,7 @@ export class UdpPort implements Port {
     this.via = `SIP/2.0/UDP ${bracketed(this.local.host)}:${this.local.port}`;
   }
 
-  /** Rejects with the socket's error. */
+  /** Rejects with the socket error. */
   static async open(init: UdpPortInit): Promise<UdpPort> {
     let port: UdpPort | null = null;
     const socket = await init.network.open({
@@ -134,12 +133,12 @@ export class UdpPort implements Port {
 }
 
 /**
- * A second's worth of responses at thousands of calls a second: with the kernel's default they are lost from about
- * 3,000 calls a second on.
+ * Holds one second of responses at thousands of calls per second. With the kernel's default, loss starts at about 3,000
+ * calls per second.
  */
 const RECEIVE_BUFFER_BYTES = 4_000_000;
 
-/** RFC 5626, 4.4.1 and what telephones make of it: line ends or zeros, and nothing else. */
+/** Recognizes the keep-alives of RFC 5626, 4.4.1 and the variants that phones send: only line breaks or zeros. */
 function isKeepAlive(bytes: Uint8Array): boolean {
   if (bytes.length > 8) return false;
   return bytes.every((byte) => byte === 13 || byte === 10 || byte === 0);

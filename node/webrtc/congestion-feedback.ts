@@ -1,5 +1,5 @@
-// What a subscriber tells the sender about the link: when each packet arrived, where packets have transport-wide numbers;
-// else an estimate of its own (REMB). Servers choose layers by it.
+// Sends a subscriber's congestion feedback, from which servers choose layers. If packets have transport-wide sequence
+// numbers, it reports their arrival times (TWCC). Otherwise it reports a local bandwidth estimate (REMB).
 
 import { read16, read24, read32, unwrap16 } from '../wire/big-endian.ts';
 import { type Arrivals, writeArrivals, writeRemb } from '../wire/rtcp-feedback.ts';
@@ -8,11 +8,11 @@ import { Estimate } from './estimate.ts';
 import type { Receiving } from './negotiation.ts';
 import type { RtcpOut } from './rtcp-out.ts';
 
-/** Told at once when there are so many. */
+/** Feedback is sent immediately at this many arrivals. */
 const ARRIVALS_MAX = 128;
-/** A longer gap is not told packet by packet. */
+/** A longer gap is not reported packet by packet. */
 const GAP_MAX = 1_024;
-/** What the subscriber's line is taken to carry until it shows less. */
+/** Assumed capacity of the subscriber's link until it measures less. */
 const LINE_BPS = 50_000_000;
 const REMB_MS = 1_000;
 
@@ -23,7 +23,7 @@ export class CongestionFeedback {
   #transportId = 0;
   #sendTimeId = 0;
   #about = 0;
-  /** Null where the peer takes no REMB, or numbers its packets. */
+  /** Null if the peer does not support REMB, or uses transport-wide sequence numbers. */
   #estimate: Estimate | null = null;
   #sendTime = 0;
   #toldBps = 0;
@@ -33,7 +33,7 @@ export class CongestionFeedback {
     this.#rtcp = rtcp;
   }
 
-  /** Bundled lines number their extensions alike (RFC 8843, 9.1). */
+  /** Bundled m-lines use the same extension IDs (RFC 8843, 9.1). */
   setLines(lines: readonly Receiving[]): void {
     this.#transportId = Math.max(0, ...lines.map(({ extensions }) => extensions.transport));
     this.#sendTimeId = Math.max(0, ...lines.map(({ extensions }) => extensions.sendTime));
@@ -51,7 +51,7 @@ export class CongestionFeedback {
     if (this.#estimate === null) return;
     const timeAt = extensionAt(bytes, start, payloadAt, this.#sendTimeId, 3);
     if (timeAt >= 0) this.#sendTime += ((read24(bytes, timeAt) - this.#sendTime) << 8) >> 8;
-    // A packet without a time counts with its bytes, and is never the one of the least delay.
+    // A packet without a send time counts toward the bytes, but never has the minimum delay.
     this.#estimate.arrived(timeAt < 0 ? Number.NEGATIVE_INFINITY : this.#sendTime / SEND_TIME_UNITS_PER_MS, atMs, end - payloadAt);
   }
 
@@ -73,7 +73,7 @@ export class CongestionFeedback {
     arrivals.timesMs[index] = atMs;
   }
 
-  /** It was told as lost. */
+  /** Reports a packet that was already reported as lost. */
   #tellLatecomer(low16: number, atMs: number): void {
     const latecomer = this.#latecomer;
     latecomer.number = this.#arrivals.number++;

@@ -1,6 +1,6 @@
-// One layer of the video that a participant sends: frames at the rate that it is given, key frames when they are asked for,
-// and packets again (RFC 4585, 4588). A key frame is larger, and the frames after it pay for that, as under an encoder's rate
-// control. No packet is kept: one that is asked for is written anew from the few numbers of its frame.
+// Simulates the encoder of one video layer: frames at the target bitrate, keyframes on request, and retransmissions
+// (RFC 4585, RFC 4588). The frames after a keyframe are smaller to compensate, as under real rate control. Packets are
+// not stored; a retransmission is regenerated from its frame's metadata.
 
 import { unwrap16, write16 } from '../wire/big-endian.ts';
 import { writeDependencies } from '../wire/pictures/dependencies.ts';
@@ -11,13 +11,13 @@ import { hasLongHeaders, type Outlet, type Source } from './outlet.ts';
 import type { VideoLayer, VideoProfile } from './types.ts';
 
 const KEY_FRAME_FACTOR = 4;
-/** As browsers: a room full of newcomers gets one key frame, not one each. */
+/** As in browsers, so that many new subscribers get one keyframe instead of one each. */
 const KEY_GAP_MS_MIN = 300;
-/** Of a frame, what may go to pay for key frames and repairs. */
+/** Maximum fraction by which a frame shrinks to compensate for keyframes and retransmissions. */
 const REPAY_SHARE = 0.25;
-/** A second and more at any usual frame rate. */
+/** At least one second at common frame rates. */
 const FRAMES_KEPT = 40;
-/** Larger frames leave in several bursts. */
+/** Larger frames are sent in several bursts. */
 const BURST_PACKETS = 16;
 
 type Frame = { -readonly [Key in keyof Picture]: Picture[Key] } & { timestamp: number; firstSequence: number; packets: number };
@@ -33,7 +33,7 @@ export class Encoding {
   #rid = '';
   #isLong = false;
   #dependenciesId = 0;
-  /** By number, in a ring. */
+  /** Ring buffer, indexed by frame number. */
   #frames: Frame[] = [];
   #last: Frame | null = null;
   #number = 0;
@@ -41,7 +41,7 @@ export class Encoding {
   #isKeyWanted = true;
   #keyMs = Number.NEGATIVE_INFINITY;
   #owedBytes = 0;
-  /** Packets that may be sent again: no more than were sent, whatever the peer asks. */
+  /** Retransmission budget. It never exceeds the packets sent, whatever the peer requests. */
   #repairsLeft = 0;
 
   constructor(profile: VideoProfile, layer: VideoLayer, source: Source, repair: Source, outlet: Outlet) {
@@ -56,7 +56,7 @@ export class Encoding {
     return this.#sending !== null;
   }
 
-  /** `rid`: empty without simulcast. */
+  /** `rid` is empty without simulcast. */
   setSending(sending: Sending | null, layer: VideoLayer, rid: string): void {
     if (sending?.codec.payloadType !== this.#sending?.codec.payloadType || layer !== this.layer) {
       this.#frames = [];
@@ -76,14 +76,14 @@ export class Encoding {
     this.#isKeyWanted = true;
   }
 
-  /** Makes the frame of this moment, for `burst` to send. At a rate of 0 the layer rests, and will begin anew. */
+  /** Creates the current frame, for `burst` to send. A rate of 0 pauses the layer, which later resumes with a keyframe. */
   capture(dueMs: number, rateBps: number): void {
     while (this.burst());
     const last = this.#last;
     this.#last = null;
     if (rateBps === 0) return;
     const { framesPerSecond, keyEveryMs } = this.#profile;
-    // The payloads of H.264 do not say which layer they are of.
+    // H.264 payloads do not identify their temporal layer.
     const isLayered = this.#profile.isLayered && this.#format !== PICTURE_FORMATS.H264;
     const keyGapMs = this.#isKeyWanted ? KEY_GAP_MS_MIN : (keyEveryMs ?? Number.POSITIVE_INFINITY);
     const sinceKey = last === null || dueMs - this.#keyMs >= keyGapMs ? 0 : last.sinceKey + 1;
@@ -98,7 +98,7 @@ export class Encoding {
     }
     if (!isLayered || sinceKey % 4 === 0) this.#baseNumber++;
     const number = this.#number++;
-    // Used again: what lives for a second would be carried to the old generation, thousands of times a second.
+    // Frame objects are reused. Otherwise thousands per second would live long enough to be promoted to the old generation.
     const frame = this.#frames[number % FRAMES_KEPT] ?? blankFrame(this.layer, isLayered);
     frame.bytes = bytes;
     frame.number = number;
@@ -112,7 +112,7 @@ export class Encoding {
     this.#repairsLeft = Math.min(frame.packets * FRAMES_KEPT, this.#repairsLeft + frame.packets);
   }
 
-  /** Sends some of the last frame; true: more is left. */
+  /** Sends part of the latest frame. Returns true if more remains. */
   burst(): boolean {
     const frame = this.#last;
     if (frame === null) return false;

@@ -1,12 +1,13 @@
-// What a link carries, from how packets arrive. The rules are those of Google's congestion control (draft-ietf-rmcat-gcc-02):
-// down to 85 % of what got through when a queue builds up, down by half the loss beyond 10 %, else up by 8 % a second. A queue
-// is told by the least delay of a span against the least of the last ten to twenty seconds, which a busy generator cannot
-// fake: its hiccups delay some packets and not all. It begins at the top, where a browser's probes are after a second or two.
+// Estimates a link's bandwidth from packet arrivals, following Google Congestion Control (draft-ietf-rmcat-gcc-02). The
+// estimate drops to 85% of the throughput when a queue builds, drops by half the loss ratio above 10% loss, and
+// otherwise grows by 8% per second. Queueing delay is an interval's minimum delay minus the minimum of the last 10 to
+// 20 seconds, so stalls of a busy generator, which delay only some packets, do not trigger it. The estimate starts at
+// the maximum, which a browser's probing reaches within seconds.
 
 const SPAN_MS = 250;
 const BASE_MS = 10_000;
 const QUEUE_MS = 30;
-/** Fewer tell no share. */
+/** Fewer packets give no meaningful loss ratio. */
 const LOSS_PACKETS_MIN = 20;
 const RATE_BPS_MIN = 50_000;
 const NONE = Number.POSITIVE_INFINITY;
@@ -14,7 +15,7 @@ const NONE = Number.POSITIVE_INFINITY;
 export class Estimate {
   rateBps: number;
   readonly #rateBpsMax: number;
-  // Times are the receiver's.
+  // Times are on the receiver's clock.
   #spanStartMs = Number.NaN;
   #spanBytes = 0;
   #spanDelayMs = NONE;
@@ -32,7 +33,7 @@ export class Estimate {
     this.#rateBpsMax = rateBpsMax;
   }
 
-  /** The two times may be of different clocks. `sentMs`: minus infinity where it is not known. */
+  /** The two times may come from different clocks. `sentMs` is -Infinity if unknown. */
   arrived(sentMs: number, atMs: number, bytes: number): void {
     const spanMs = atMs - this.#spanStartMs;
     if (spanMs >= SPAN_MS) this.#endSpan(spanMs, atMs);
@@ -46,17 +47,20 @@ export class Estimate {
     this.#spanDelayMs = Math.min(this.#spanDelayMs, atMs - sentMs);
   }
 
-  /** More is to be sent. What got through of less says nothing about that, and a browser would probe. */
+  /**
+   * Called when the sender wants a higher rate. Unless the link is congested, the estimate returns to the maximum, as a
+   * browser's probing would achieve.
+   */
   beginAnew(): void {
     if (this.#queueMs <= QUEUE_MS && this.#lossShare < 0.02) this.rateBps = this.#rateBpsMax;
   }
 
-  /** Negative: they came after all. */
+  /** A negative count corrects for packets that arrived late. */
   missed(count: number): void {
     this.#missed += count;
   }
 
-  /** Where a peer tells nothing but the loss of a span. */
+  /** Updates the estimate if the peer reports only the loss of an interval. */
   reported(lossShare: number, spanMs: number): void {
     if (lossShare > 0.1) this.#lower(this.rateBps * (1 - lossShare / 2));
     else if (lossShare < 0.02) this.#raise(spanMs);
@@ -71,7 +75,7 @@ export class Estimate {
     this.#baseMs = Math.min(this.#baseMs, this.#spanDelayMs);
     const queueMs = this.#spanDelayMs === NONE ? 0 : this.#spanDelayMs - Math.min(this.#baseMs, this.#baseBeforeMs);
     const spanBps = (this.#spanBytes * 8_000) / spanMs;
-    // Of two spans, so that one pause of the sender is not taken for all that the link carries.
+    // Uses the higher of two intervals, so that a pause of the sender is not mistaken for the link's capacity.
     const throughBps = Math.max(spanBps, this.#throughBps);
     this.#throughBps = spanBps;
     if (this.#arrived + this.#missed >= LOSS_PACKETS_MIN) {
@@ -83,7 +87,7 @@ export class Estimate {
     if (queueMs <= QUEUE_MS) {
       if (this.#lossShare < 0.02) this.#raise(spanMs);
     }
-    // A delay that stays, without loss, is a longer way and no queue.
+    // A constant extra delay without loss is a longer route, not a queue.
     else if (queueMs > this.#queueMs + 2 || this.#lossShare >= 0.02) this.#lower(0.85 * throughBps);
     this.#queueMs = queueMs;
   }

@@ -1,17 +1,17 @@
-// Which packets of one stream are missing, when to ask for them, and what became of each. A packet is counted when its fate is
-// known: it came by itself (also out of order, before anybody asked), it came when asked for, or it was given up.
+// Tracks one stream's missing packets and decides when to send NACKs for them. Each packet is counted once its outcome
+// is known: received directly (even out of order, before any NACK), repaired after a NACK, or given up.
 
 import { unwrap16 } from '../wire/big-endian.ts';
 
-/** Disorder is over by then. */
+/** Waits this long for reordering before the first NACK. */
 export const ASK_AFTER_MS = 10;
 const ASKS_MAX = 10;
-/** Fit one packet of feedback. More at once are not worth asking for: a key frame is cheaper. */
+/** This many fit in one feedback packet. Beyond that, a keyframe is cheaper than retransmissions. */
 const MISSING_MAX = 250;
-/** A number further off is another beginning, not loss (RFC 3550, A.1). */
+/** A larger jump is a sequence restart, not loss (RFC 3550, A.1). */
 const JUMP_MAX = 3_000;
 
-/** What `take` answers for a packet that came before, or is no longer waited for. */
+/** Returned by `receive` for a duplicate, or for a packet that is no longer awaited. */
 export const NOT_NEW = -1;
 
 export interface Fates {
@@ -21,13 +21,13 @@ export interface Fates {
 }
 
 export class Gaps {
-  /** Beyond 16 bits; -1 before the first. */
+  /** Extended highest sequence number, or -1 before the first packet. */
   highest = -1;
-  /** For reports, as RFC 3550 counts them: without retransmissions of their own stream. */
+  /** Counts for receiver reports as RFC 3550 defines them, excluding packets of the RTX stream. */
   expected = 0;
   received = 0;
   #fates: Fates = { direct: 0, repaired: 0, gone: 0 };
-  /** In rising order. */
+  /** In ascending order. */
   readonly #missing = new Map<number, { readonly sinceMs: number; askedMs: number; asks: number }>();
 
   get isWaiting(): boolean {
@@ -38,7 +38,7 @@ export class Gaps {
     return this.#missing.has(sequence);
   }
 
-  /** The packet's number beyond 16 bits, which only grows, or NOT_NEW. */
+  /** Records a packet. Returns its extended sequence number, which never wraps, or NOT_NEW. */
   take(low16: number, isRepair: boolean, atMs: number): number {
     let sequence = unwrap16(low16, this.highest);
     if (this.highest < 0 || Math.abs(sequence - this.highest) > JUMP_MAX) {
@@ -71,7 +71,7 @@ export class Gaps {
     this.highest = sequence;
   }
 
-  /** Those that are to be asked for now, for the first time or `againMs` after the last. */
+  /** Returns the sequence numbers to NACK now, for the first time or `againMs` after the previous NACK. */
   ask(nowMs: number, againMs: number): number[] {
     const sequences: number[] = [];
     for (const [sequence, missing] of this.#missing) {
@@ -83,7 +83,7 @@ export class Gaps {
     return sequences;
   }
 
-  /** Waits no longer for those that were missing at that time. */
+  /** Gives up on packets that were already missing at `missedByMs`. */
   giveUp(missedByMs: number): void {
     for (const [sequence, { sinceMs }] of this.#missing) {
       if (sinceMs > missedByMs) return;
@@ -92,7 +92,7 @@ export class Gaps {
     }
   }
 
-  /** Another SSRC goes on with other numbers. */
+  /** Restarts tracking for a new SSRC. */
   restart(): void {
     this.giveUp(Number.POSITIVE_INFINITY);
     this.highest = -1;
@@ -100,7 +100,7 @@ export class Gaps {
     this.received = 0;
   }
 
-  /** Since the last time. */
+  /** Returns the outcomes since the last call. */
   takeFates(): Fates {
     const fates = this.#fates;
     this.#fates = { direct: 0, repaired: 0, gone: 0 };

@@ -1,5 +1,6 @@
-// The sound that a participant sends: a tone while it talks, else silence, each packet with its level (RFC 6464), by which
-// servers find the speaker. With DTX, silence is one small packet in 400 ms, as Opus has it.
+// Generates a participant's audio: a tone while it talks, and silence otherwise. Each packet carries its audio level
+// (RFC 6464), from which servers detect the active speaker. With DTX, silence is one small packet every 400 ms, as in
+// Opus.
 
 import { OPUS_SILENCE, OPUS_TONE, writeOpus } from '../wire/opus.ts';
 import type { Sending } from './negotiation.ts';
@@ -9,7 +10,7 @@ import type { AudioProfile } from './types.ts';
 export const AUDIO_FRAME_MS = 20;
 const DTX_FRAMES = 20;
 const PAYLOAD_BYTES_MAX = 1_275;
-/** Voice, at -20 dBov: louder than servers want a speaker to be. */
+/** Voice activity at -20 dBov, above the level that servers require of a speaker. */
 const TALKING_LEVEL = 0x80 | 20;
 const SILENT_LEVEL = 127;
 

@@ -1,5 +1,6 @@
-// One transaction with a STUN or TURN server (RFC 8489, 6.2): the request is repeated over UDP until there is a response,
-// the time is up, or the link closes. A success is believed only if it is signed as the request was.
+// Runs one transaction with a STUN or TURN server (RFC 8489, 6.2). Over UDP, the request is retransmitted until a
+// response arrives, the timeout expires or the link closes. A success response is accepted only if it is authenticated
+// with the request's key.
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import type { Ports } from './ports.ts';
@@ -20,7 +21,7 @@ const REPEAT_MS_MAX = 4_000;
 
 export const transactionId = (): string => randomBytes(STUN_ID_BYTES).toString('hex');
 
-/** Sends at once. Null: no response. */
+/** Sends the request immediately. Resolves to null if there is no response. */
 export function ask(asking: Asking, method: number, attributes: readonly Attribute[], key: StunKey | null): Promise<StunMessage | null> {
   const { clock, askers, signal, timeoutMs, isReliable, send } = asking;
   if (signal.aborted) return Promise.resolve(null);

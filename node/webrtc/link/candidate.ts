@@ -1,12 +1,12 @@
-// The texts of ICE: candidates as they stand in SDP (RFC 8839, 5.1), and the URLs of STUN and TURN servers (RFC 7064,
-// 7065). Only what a link can use is read: UDP, the first component, and an address that one machine can have.
+// Parses and formats ICE candidates (RFC 8839, 5.1), and parses STUN and TURN URLs (RFC 7064, RFC 7065). Only usable
+// candidates are accepted: UDP, component 1 and a unicast address.
 
 import { isIP } from 'node:net';
 import { crc32 } from 'node:zlib';
 import { formatIpv6, parseIpv6 } from '../../media/ip-text.ts';
 
 export interface Place {
-  /** An IP literal without brackets, or a name. */
+  /** An IP literal without brackets, or a hostname. */
   readonly host: string;
   readonly port: number;
 }
@@ -25,7 +25,7 @@ const PREFERENCES = { host: 126, prflx: 110, srflx: 100, relay: 0 } as const;
 const CANDIDATE = /^(?:a=)?(?:candidate:)?\S{1,64} 1 udp (\d{1,10}) (\S{1,253}) (\d{1,5}) typ \w/i;
 const SERVER = /^(stun|turns?):(?:\[([\da-f:.]+)\]|([\w.-]+))(?::(\d{1,5}))?(?:\?transport=(udp|tcp))?$/i;
 const NAME = /^(?:[\w-]{1,63}\.)*[a-z][\w-]{0,62}$/i;
-/** Unspecified, multicast and broadcast; of IPv6 also mapped, and link-local, which needs a zone. */
+/** Unspecified, multicast and broadcast addresses. For IPv6 also IPv4-mapped ones, and link-local ones, which need a zone. */
 const NOBODYS = /^(?:(?:0|22[4-9]|23\d|255)\.|::$|::ffff:|ff\w\w:|fe[89ab]\w:)/;
 
 const isPort = (port: number): boolean => port >= 1 && port <= 65_535;
@@ -33,10 +33,10 @@ const isPort = (port: number): boolean => port >= 1 && port <= 65_535;
 export const placeText = ({ host, port }: { readonly host: string; readonly port: number | '*' }): string =>
   host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 
-/** `rank`: among those of its type, from 0 for the best. */
+/** `rank` orders candidates of the same type, starting at 0 for the best. */
 export const priorityOf = (type: keyof typeof PREFERENCES, rank = 0): number => (PREFERENCES[type] << 24) | ((65_535 - rank) << 8) | 255;
 
-/** In its one spelling; null where nothing can be sent to it. */
+/** Returns the host in canonical form, or null if it cannot be a destination. */
 export function usableHost(text: string): string | null {
   const family = text.includes('%') ? 0 : isIP(text);
   if (family === 0) return NAME.test(text) ? text.toLowerCase() : null;
@@ -51,12 +51,12 @@ export function parseCandidate(line: string): Candidate | null {
 }
 
 export function formatCandidate(type: 'host' | 'srflx' | 'relay', { host, port, priority }: Candidate): string {
-  // The grammar wants a related address, and lets it be kept back.
+  // The grammar requires a related address, but allows it to be masked.
   const related = type === 'host' ? '' : ` raddr ${host.includes(':') ? '::' : '0.0.0.0'} rport 9`;
   return `candidate:${crc32(`${priority} ${host}`)} 1 udp ${priority} ${host} ${port} typ ${type}${related}`;
 }
 
-/** Null: no such URL, or STUN over TCP, or TURN over DTLS. */
+/** Returns null for an invalid URL, for STUN over TCP and for TURN over DTLS. */
 export function parseServerUrl(url: string): ServerPlace | null {
   const [, scheme, literal, name, portText, asked] = SERVER.exec(url.toLowerCase()) ?? [];
   const host = usableHost(literal ?? name ?? '');

@@ -1,6 +1,6 @@
-// DTLS-SRTP (RFC 5764) of one link: drives the handshake, holds the certificate against the fingerprint, and hands out
-// the keys. OpenSSL's state is larger than all else of a participant, so it goes when the handshake ends. The three
-// things that are left to do need none of it: to repeat our last flight, to read an alert, and to send our own.
+// DTLS-SRTP (RFC 5764) for one link: runs the handshake, verifies the certificate against the fingerprint, and exports
+// the SRTP keys. OpenSSL's state is larger than the rest of a participant, so it is freed when the handshake ends. The
+// remaining tasks do not need it: retransmitting the last flight, reading an alert and sending close_notify.
 
 import { createDecipheriv, hash } from 'node:crypto';
 import type { Clock, TimerEntry } from '../../base/clock.ts';
@@ -26,9 +26,9 @@ export interface DtlsInit {
 
 const OFFERED: readonly Suite[] = ['AEAD_AES_128_GCM', 'AES_CM_128_HMAC_SHA1_80'];
 const HASHES = ['sha-512', 'sha-384', 'sha-256', 'sha-224', 'sha-1'];
-/** How often OpenSSL is asked whether a flight is to be repeated. */
+/** Interval for checking OpenSSL's retransmission timer. */
 const POLL_MS = 130;
-/** Of our last flight; peers give up before. */
+/** Maximum retransmissions of the last flight. Peers give up sooner. */
 const REPEATS_MAX = 16;
 const RECORD_HEADER_BYTES = 13;
 const CHANGE_CIPHER_SPEC = 20;
@@ -44,7 +44,7 @@ export const fingerprintOf = (certificate: Uint8Array, algorithm: string): strin
     .toUpperCase()
     .replace(/..(?!$)/g, '$&:');
 
-/** The well-formed ones of the strongest hash that we know (RFC 8122, 5.1), in their one spelling. */
+/** Returns the well-formed fingerprints of the strongest supported hash (RFC 8122, 5.1), in canonical form. */
 export function usableFingerprints(fingerprints: Fingerprints): Fingerprints {
   const all = fingerprints
     .map(({ algorithm, value }) => ({ algorithm: algorithm.toLowerCase(), value: value.toUpperCase() }))
@@ -53,7 +53,7 @@ export function usableFingerprints(fingerprints: Fingerprints): Fingerprints {
   return all.filter(({ algorithm }) => algorithm === strongest);
 }
 
-/** The whole ones. */
+/** Yields the complete records. */
 function* recordsOf(bytes: Uint8Array): Generator<Uint8Array> {
   for (let at = 0; at + RECORD_HEADER_BYTES <= bytes.length; ) {
     const end = at + RECORD_HEADER_BYTES + read16(bytes, at + 11);
@@ -64,15 +64,18 @@ function* recordsOf(bytes: Uint8Array): Generator<Uint8Array> {
 }
 
 /**
- * Of what a server wrote in its last step. Where its timer had run out, OpenSSL writes the flight before once more; pion
- * passes over a datagram that repeats anything, and would wait for ever.
+ * Extracts the last flight from a server's final output. If its timer had expired, OpenSSL also writes the previous
+ * flight again; pion ignores a datagram that repeats any record, and would wait forever.
  */
 function lastFlightOf(records: Uint8Array): Uint8Array {
   const first = recordsOf(records).find(([type]) => type === CHANGE_CIPHER_SPEC) ?? records;
   return records.slice(first.byteOffset - records.byteOffset);
 }
 
-/** Level and description; null where it is not authentic. Keys by RFC 5246 (5 and 6.3), the record by RFC 5288. */
+/**
+ * Decrypts an alert to its level and description, or returns null if it is not authentic. Keys follow RFC 5246 (5 and
+ * 6.3), and the record RFC 5288.
+ */
 function openAlert(record: Uint8Array, secrets: Uint8Array, isFromClient: boolean): Buffer | null {
   const sign = (...parts: Uint8Array[]): Buffer => hmac('sha256', secrets.subarray(0, 48), Buffer.concat(parts));
   const seed = Buffer.concat([Buffer.from('key expansion'), secrets.subarray(48)]);
@@ -94,7 +97,7 @@ function openAlert(record: Uint8Array, secrets: Uint8Array, isFromClient: boolea
 export class Dtls {
   readonly #init: DtlsInit;
   #handshake: DtlsHandshake | null;
-  /** `lastFlight` is empty for a client: the server has the last word. */
+  /** `lastFlight` is empty for a client, because the server sends the final flight. */
   #kept: (Pick<DtlsSession, 'secrets' | 'farewell'> & { readonly lastFlight: Uint8Array }) | null = null;
   #timer: TimerEntry | null = null;
   #hasHeard = false;
@@ -124,7 +127,7 @@ export class Dtls {
     }
   }
 
-  /** Tells the peer, where the handshake is through. */
+  /** Sends close_notify if the handshake has completed. */
   close(): void {
     this.#endHandshake();
     if (this.#kept !== null) this.#send(this.#kept.farewell);
@@ -154,7 +157,7 @@ export class Dtls {
     const promised = usableFingerprints(this.#init.fingerprints);
     const shown = fingerprintOf(peerCertificate, promised[0]?.algorithm ?? 'sha-256');
     if (!promised.some(({ value }) => value === shown)) return this.#end(...wrongCertificate(shown));
-    if (suite === null) return this.#end('dtls-no-srtp', `takes none of the SRTP profiles ${OFFERED.join(' and ')}`);
+    if (suite === null) return this.#end('dtls-no-srtp', `supports neither of the SRTP profiles ${OFFERED.join(' and ')}`);
     const { saltBytes } = SUITES[suite];
     const part = (at: number, bytes: number): Uint8Array => keyingMaterial.subarray(at, at + bytes);
     const keyOf = (side: number): MasterKey => ({
@@ -167,7 +170,7 @@ export class Dtls {
     onKeys(keyOf(isClient ? 0 : 1), keyOf(isClient ? 1 : 0));
   }
 
-  /** As many records in a datagram as fit. */
+  /** Packs as many records into each datagram as fit. */
   #send(records: Uint8Array): void {
     let start = 0;
     let end = 0;

@@ -1,6 +1,6 @@
-// Where one link may send (P7), and why it found no way. Candidates and ICE servers are a stranger's words: here they are
-// bounded, resolved and held against the run's targets, by address or by a name that stands for it. Whatever is passed
-// over leaves a note, of which the failure is made should no path work.
+// Controls where one link may send, and explains why it found no path. Candidates and ICE servers are untrusted input,
+// so they are limited in number, resolved, and checked against the run's allowed targets by address or by name.
+// Anything skipped is recorded, and becomes part of the failure if no path works.
 
 import { setMaxListeners } from 'node:events';
 import { isIP } from 'node:net';
@@ -11,20 +11,20 @@ import { askMdns, MDNS_GROUP } from './mdns.ts';
 import type { Routes } from './routes.ts';
 import type { IceServer, LinkFailure, LinkInit } from './types.ts';
 
-/** Of one session of ICE, that are looked at. */
+/** Maximum number of candidates considered per ICE session. */
 const CANDIDATES_MAX = 100;
 const NAMES_MAX = 4;
 const SERVERS_MAX = 8;
 /** RFC 8489, 14.3. */
 const USERNAME_LENGTH_MAX = 512;
-/** Of each kind, in a failure. */
+/** Maximum number of notes of each kind in a failure. */
 const NOTES_MAX = 4;
 
 export interface GateInit extends Pick<LinkInit, 'toward' | 'admitTarget'> {
   readonly clock: Clock;
   readonly routes: Routes;
   readonly towardAddresses: readonly string[];
-  /** Our address on the route there. */
+  /** The local address on the route to the server. */
   readonly source: string;
 }
 
@@ -34,12 +34,12 @@ export interface AdmittedServer extends IceServer, ServerPlace {
 
 export const targetFailure = (cause: string, detail: string): LinkFailure => ({ side: 'target', cause, detail });
 
-/** Of what the system threw on the way to `where`. */
+/** Converts a system error that occurred while contacting `where`. */
 export function failureOfError(phase: 'ice' | 'turn', where: string, thrown: unknown): LinkFailure {
   const error = thrown as NodeJS.ErrnoException;
   const { side, cause } = networkCause(error);
-  const detail = `${where}: ${error.code ?? error.message}${error.code?.includes('CERT') ? ' (NODE_EXTRA_CA_CERTS names authorities of your own)' : ''}`;
-  // So a machine without IPv6 answers, which is not exhausted.
+  const detail = `${where}: ${error.code ?? error.message}${error.code?.includes('CERT') ? ' (use NODE_EXTRA_CA_CERTS to trust a private CA)' : ''}`;
+  // A machine without IPv6 returns this error, which does not mean that its sockets are exhausted.
   if (error.code === 'EADDRNOTAVAIL' && where.includes('[')) return targetFailure(`${phase}-unreachable`, detail);
   if (error instanceof RangeError) return { side: 'generator', cause: 'sockets-exhausted', detail };
   return { side, cause: side === 'generator' ? cause : `${phase}-${cause}`, detail };
@@ -48,12 +48,12 @@ export function failureOfError(phase: 'ice' | 'turn', where: string, thrown: unk
 const notAdmitted = (cause: string, who: string, patterns: readonly string[]): LinkFailure => ({
   side: 'generator',
   cause,
-  detail: `${who} is not among the run's targets: if it is yours to load, add ${patterns.map((each) => `"${each}"`).join(' or ')} to \`targets\``,
+  detail: `${who} is not among the run's targets: if you are authorized to load it, add ${patterns.map((each) => `"${each}"`).join(' or ')} to \`targets\``,
 });
 
 export class Gate {
   readonly #init: GateInit;
-  /** As they would stand under `targets`. */
+  /** Rejected addresses, as patterns for `targets`. */
   readonly #refused: string[] = [];
   readonly #notes: LinkFailure[] = [];
   #closing: AbortController | null = null;
@@ -74,7 +74,7 @@ export class Gate {
     return this.#refused.length > 0;
   }
 
-  /** Aborted when the link closes. Made when it is asked for: most links wait for no server and no name. */
+  /** Aborted when the link closes. Created on demand, because most links never wait for a server or a name. */
   get signal(): AbortSignal {
     if (this.#isClosed) return AbortSignal.abort();
     this.#closing ??= new AbortController();
@@ -82,7 +82,7 @@ export class Gate {
     return this.#closing.signal;
   }
 
-  /** For an address of the peer. `name`: by which it was found. */
+  /** Checks an address of the peer. `name` is the hostname that it was resolved from. */
   admits(place: Place, name = place.host): boolean {
     if (this.#isListed(place, name)) return true;
     const pattern = placeText({ host: place.host, port: '*' });
@@ -90,17 +90,17 @@ export class Gate {
     return false;
   }
 
-  /** With an address that may be sent to, or null. Never rejects. */
+  /** Resolves to the candidate with an allowed IP address, or to null. Never rejects. */
   async candidate(line: string): Promise<Candidate | null> {
     this.#lineCount++;
     const candidate = this.#candidateCount < CANDIDATES_MAX ? parseCandidate(line) : null;
     if (candidate === null) return null;
-    if (++this.#candidateCount === CANDIDATES_MAX) this.#noteUnusable(`only its first ${CANDIDATES_MAX} candidates were looked at`);
+    if (++this.#candidateCount === CANDIDATES_MAX) this.#noteUnusable(`only its first ${CANDIDATES_MAX} candidates were considered`);
     const host = isIP(candidate.host) === 0 ? await this.#resolve(candidate.host) : candidate.host;
     return host !== null && this.admits({ host, port: candidate.port }, candidate.host) ? { ...candidate, host } : null;
   }
 
-  /** Those that may be asked. Never rejects. */
+  /** Resolves to the ICE servers that may be contacted. Never rejects. */
   async servers(servers: readonly IceServer[]): Promise<AdmittedServer[]> {
     const found = await Promise.all(servers.slice(0, SERVERS_MAX).map((server) => this.#server(server)));
     return found.filter((server) => server !== undefined);
@@ -110,28 +110,29 @@ export class Gate {
     if (this.#notes.length < NOTES_MAX && !this.#notes.some(({ detail }) => detail === failure.detail)) this.#notes.push(failure);
   }
 
-  /** Why a link that must be relayed has no relay. */
+  /** Explains why a relay-only link has no relay. */
   whyNoRelay(): LinkFailure {
     const first = this.#notes.find(({ cause }) => !cause.startsWith('ice-'));
-    return first ?? targetFailure('turn-no-server', 'only relayed paths are allowed, and no turn: server is given');
+    return first ?? targetFailure('turn-no-server', 'only relayed paths are allowed, but no turn: server is configured');
   }
 
-  /** Why no path works. `refusal`: what the peer said to our checks. */
+  /** Explains why no path works. `rejection` is the peer's error response to the connectivity checks. */
   whyNoPath(tried: readonly Place[], refusal: string | null, waitedMs: number): LinkFailure {
     const places = [...new Set(tried.map(placeText))].slice(0, NOTES_MAX).join(', ');
     const reasons = this.#notes.filter(({ cause }) => cause === 'sockets-exhausted' || cause === 'turn-peer-refused');
-    if (refusal !== null) reasons.push(targetFailure('ice-refused', `${places} answered our checks with ${refusal}`));
+    if (refusal !== null) reasons.push(targetFailure('ice-refused', `${places} rejected the connectivity checks with ${refusal}`));
     else if (tried.length > 0) {
-      const advice = 'is UDP open to there, and does the server announce an address that can be reached from here?';
-      reasons.push(targetFailure('ice-no-answer', `no answer from ${places} in ${waitedMs} ms (${advice})`));
+      const advice = 'check that UDP is open and that the server advertises an address reachable from here';
+      reasons.push(targetFailure('ice-no-answer', `no response from ${places} within ${waitedMs} ms (${advice})`));
     }
     if (this.hasRefused) reasons.push(notAdmitted('ice-not-admitted', "the peer's media address", this.#refused));
-    const given = this.#lineCount === 0 ? 'no candidate' : `no candidate for UDP that can be used (of ${this.#lineCount})`;
-    const first = reasons[0] ?? targetFailure('ice-no-candidate', `the peer gave ${given}, and sent no check in ${waitedMs} ms`);
+    const given = this.#lineCount === 0 ? 'no candidate' : `no usable UDP candidate (out of ${this.#lineCount})`;
+    const first =
+      reasons[0] ?? targetFailure('ice-no-candidate', `the peer provided ${given}, and sent no connectivity check within ${waitedMs} ms`);
     return { ...first, detail: [...new Set([first, ...reasons, ...this.#notes])].map(({ detail }) => detail).join('; ') };
   }
 
-  /** ICE begins again, and so do the bounds. */
+  /** Resets the limits for an ICE restart. */
   restart(): void {
     this.#lineCount = 0;
     this.#candidateCount = 0;
@@ -163,10 +164,10 @@ export class Gate {
   async #resolve(name: string): Promise<string | null> {
     const { clock, routes, source } = this.#init;
     if (++this.#nameCount > NAMES_MAX) return null;
-    // Longer names below .local are those of clusters, which DNS knows.
+    // Longer names under .local are cluster names, which DNS resolves.
     const isMulticast = /^[^.]+\.local$/.test(name);
     if (isMulticast && !this.#isListed(MDNS_GROUP, MDNS_GROUP.host))
-      return this.#noteUnusable(`to ask the local network for ${name}, add "${placeText(MDNS_GROUP)}" to \`targets\``);
+      return this.#noteUnusable(`to resolve ${name} with mDNS, add "${placeText(MDNS_GROUP)}" to \`targets\``);
     try {
       const address = isMulticast ? await askMdns(name, source, clock, this.signal) : (await routes.addressesOf(name))[0];
       return usableHost(address ?? '') ?? this.#noteUnusable(`no address was found for ${name}`);
@@ -179,9 +180,9 @@ export class Gate {
   async #server(server: IceServer): Promise<AdmittedServer | undefined> {
     const place = (server.username ?? '').length <= USERNAME_LENGTH_MAX ? parseServerUrl(server.url) : null;
     if (place === null)
-      return this.note(targetFailure('turn-no-server', `${JSON.stringify(server.url.slice(0, 100))} is no ICE server that we can use`));
+      return this.note(targetFailure('turn-no-server', `${JSON.stringify(server.url.slice(0, 100))} is not a usable ICE server`));
     const phase = place.isRelay ? 'turn' : 'ice';
-    // Before its name is looked up: servers hand out public ones, of which nobody outside is to hear.
+    // Checked before the DNS lookup, because servers advertise public ICE servers and no traffic may leak to outsiders.
     if (!this.#isListed(place, place.host)) return this.note(notAdmitted(`${phase}-not-admitted`, server.url, [placeText(place)]));
     try {
       const [address] = await this.#init.routes.addressesOf(place.host);

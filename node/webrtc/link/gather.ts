@@ -1,5 +1,6 @@
-// The candidates that take a server (RFC 8445, 5.1.1.2): a server-reflexive one from each `stun:`, a relayed one from each
-// `turn:`, all at the same time. A server that fails leaves a note at the gate and ends nothing.
+// Gathers the candidates that need a server (RFC 8445, 5.1.1.2), concurrently: a server-reflexive one from each `stun:`
+// URL and a relayed one from each `turn:` URL. A failing server is recorded at the address gate and does not fail the
+// link.
 
 import { isIPv6 } from 'node:net';
 import { ask } from './ask.ts';
@@ -18,12 +19,12 @@ export interface Gathering
   readonly onCandidate: (line: string) => void;
 }
 
-/** For a server that the link can do without: a description without trickle waits so long. */
+/** Timeout for a server that the link can do without. Without trickle ICE, the description waits this long. */
 const OPTIONAL_WAIT_MS = 3_000;
 /** RFC 8656, 7.4. */
 const PORTS_TRIED = 3;
 
-/** Resolves after the last candidate; never rejects. */
+/** Resolves after the last candidate. Never rejects. */
 export async function gather({ iceServers, isRelayOnly, timeoutMs }: LinkInit, gathering: Gathering): Promise<void> {
   const { gate, onCandidate } = gathering;
   const waitMs = isRelayOnly ? timeoutMs : Math.min(timeoutMs, OPTIONAL_WAIT_MS);
@@ -54,7 +55,7 @@ async function reflexive(server: AdmittedServer, timeoutMs: number, gathering: G
     null,
   );
   const mapped = response === null ? null : placeOf(response, ATTRIBUTE.mappedAddress);
-  if (mapped === null) gate.note(targetFailure('ice-no-answer', `${server.url} did not tell our address in ${timeoutMs} ms`));
+  if (mapped === null) gate.note(targetFailure('ice-no-answer', `${server.url} returned no mapped address within ${timeoutMs} ms`));
   const isHostCandidate = mapped?.host === gate.source && mapped.port === socket.local.port;
   return isHostCandidate ? null : mapped;
 }

@@ -1,6 +1,6 @@
-// One session of ICE (RFC 8445) for one component: checks the paths that it is given, answers the peer's checks, settles
-// the roles, selects a path and keeps asking for consent on it (RFC 7675). The first path that works is nominated. Time,
-// randomness and sending come from outside; a restart is another agent.
+// An ICE agent (RFC 8445) for one session and one component. It checks the given paths, responds to the peer's checks,
+// resolves role conflicts, nominates the first path that works, and maintains consent on it (RFC 7675). The clock,
+// randomness and sending are injected. An ICE restart creates a new agent.
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { type Place, priorityOf } from './candidate.ts';
@@ -24,11 +24,11 @@ export interface Credentials {
   readonly password: string;
 }
 
-/** From one of our addresses to one of the peer's. */
+/** A path from a local address to one of the peer's. */
 export interface IcePath {
   readonly remote: Place;
   readonly isRelayed: boolean;
-  /** Of the peer's candidate. */
+  /** Priority of the peer's candidate. */
   readonly priority: number;
   send(bytes: Uint8Array): void;
 }
@@ -38,9 +38,9 @@ export interface IceInit<Path extends IcePath> {
   readonly randomBytes: (count: number) => Buffer;
   readonly local: Credentials;
   readonly isControlling: boolean;
-  /** Again when the peer nominates another. `mapped`: our address as the peer sees it. */
+  /** Called again if the peer nominates another path. `mapped` is the local address as the peer sees it. */
   readonly onSelected: (path: Path, mapped: Place | null, atMs: number) => void;
-  /** Once; the agent has closed itself. */
+  /** Called once, after the agent has closed itself. */
   readonly onConsentLost: (path: Path, how: 'expired' | 'revoked') => void;
 }
 
@@ -53,10 +53,10 @@ interface Check {
 
 interface Pair<Path> {
   readonly path: Path;
-  /** Unanswered. Each has an id of its own, so that an answer tells the round trip. */
+  /** Unanswered checks. Each has a distinct ID, so that a response yields the round-trip time. */
   checks: Check[];
   dueMs: number;
-  /** Null until a check was answered. */
+  /** Null until a check succeeds. */
   answeredMs: number | null;
   mapped: Place | null;
   isNominated: boolean;
@@ -64,16 +64,16 @@ interface Pair<Path> {
 
 export const CONSENT_MS = 30_000;
 /**
- * Consent is asked for 4 to 6 s after an answer. Without one it is asked for sooner than RFC 7675 has it, as browsers do:
- * five tries in all would end most connections within 12 hours where a tenth of the packets is lost.
+ * A consent check follows 4 to 6 s after a response. Without a response it is retried sooner than RFC 7675 specifies,
+ * as browsers do; with only five attempts, 10% packet loss would end most connections within 12 hours.
  */
 const ASK_MS_MIN = 4_000;
 const ASK_SPREAD_MS = 2_000;
-/** Ta: between two checks that nothing has triggered. */
+/** Ta: the interval between ordinary (not triggered) checks. */
 const PACE_MS = 20;
 const REPEAT_MS_FIRST = 100;
 const REPEAT_MS_MAX = 1_600;
-/** Head start of direct paths: a relay must not win because one packet was lost. */
+/** Head start for direct paths, so that a relay does not win because of one lost packet. */
 const RELAY_WAIT_MS = 400;
 const CHECKS_KEPT = 8;
 const FORBIDDEN = 403;
@@ -86,11 +86,11 @@ export class IceAgent<Path extends IcePath> {
   isControlling: boolean;
   remote: Credentials | null = null;
   roundTripMs: number | null = null;
-  /** What the peer last said instead of a good answer. */
+  /** The peer's most recent error or invalid response. */
   refusal: string | null = null;
   readonly #init: IceInit<Path>;
   readonly #tieBreaker: Uint8Array;
-  /** The best first. */
+  /** Sorted best first. */
   readonly #pairs: Pair<Path>[] = [];
   #selected: Pair<Path> | null = null;
   #timer: TimerEntry | null = null;
@@ -107,7 +107,7 @@ export class IceAgent<Path extends IcePath> {
     return this.#init.local;
   }
 
-  /** Checks begin. */
+  /** Starts the connectivity checks. */
   start(remote: Credentials): void {
     this.remote = remote;
     for (const pair of this.#pairs) pair.dueMs = this.#firstDueMs(pair.path);
@@ -119,18 +119,18 @@ export class IceAgent<Path extends IcePath> {
     this.#schedule();
   }
 
-  /** Whether the sender of this request knows our credentials. */
+  /** Whether the request is authenticated with the local credentials. */
   isMeant(request: StunMessage): boolean {
     return usernameOf(request).startsWith(`${this.local.ufrag}:`) && isAuthentic(request, this.local.password);
   }
 
-  /** One for which `isMeant` holds; also before `start`. */
+  /** Handles an authenticated binding request. May be called before `start`. */
   takeRequest(request: StunMessage, path: Path, atMs: number): void {
     const respond = (kind: number, attribute: Attribute): void =>
       path.send(encodeStun(METHOD.binding | kind, request.id, [attribute], this.local.password));
     const rival = request.attributes.get(this.#roleAttribute());
     if (rival !== undefined) {
-      // 7.3.1.1: the larger number controls.
+      // The larger tie-breaker is the controlling agent (7.3.1.1).
       const shouldControl = Buffer.compare(this.#tieBreaker, rival) >= 0;
       if (shouldControl === this.isControlling) return respond(CLASS.error, errorAttribute(ROLE_CONFLICT, 'Role Conflict'));
       this.#setRole(shouldControl);
@@ -149,7 +149,7 @@ export class IceAgent<Path extends IcePath> {
     if (pair === undefined || check === undefined || this.remote === null || this.#isClosed) return;
     const isSigned = isAuthentic(response, this.remote.password);
     if (response.class === CLASS.error) {
-      // No error ends the checks: a peer that has not got our description yet refuses them, too.
+      // No error stops the checks, because a peer that has not received the description yet also rejects them.
       const { code, text } = errorOf(response);
       this.refusal = text;
       if (isSigned && code === FORBIDDEN && pair === this.#selected) return this.#lose(pair, 'revoked');
@@ -162,7 +162,7 @@ export class IceAgent<Path extends IcePath> {
       pair.isNominated ||= check.nominates;
       if (!this.#wantsNomination(pair)) pair.dueMs = this.#nextAskMs();
       this.#maybeSelect(pair, atMs);
-    } else this.refusal = 'a response that is not signed with its ice-pwd';
+    } else this.refusal = "a response that is not authenticated with the peer's ice-pwd";
     this.#schedule();
   }
 
@@ -202,12 +202,15 @@ export class IceAgent<Path extends IcePath> {
     return this.#init.clock.nowMs() + ASK_MS_MIN + (this.#init.randomBytes(1).readUInt8() / 256) * ASK_SPREAD_MS;
   }
 
-  /** 7.3.1.4, but not for ever: two agents that cannot believe each other's answers would trigger each other flat out. */
+  /**
+   * Triggered checks (7.3.1.4) are limited, because two agents that reject each other's responses would trigger each
+   * other in a tight loop.
+   */
   #isTriggered(pair: Pair<Path>): boolean {
     return pair.checks.length < CHECKS_KEPT && this.#isWanted(pair) && (pair.isNominated || !this.#givesWay(pair.path));
   }
 
-  /** Once a path is selected, others matter only where the peer nominates them. */
+  /** Once a path is selected, another is checked only if the peer nominates it. */
   #isWanted(pair: Pair<Path>): boolean {
     return this.#selected === null || pair === this.#selected || (pair.isNominated && pair.answeredMs === null);
   }
@@ -229,7 +232,7 @@ export class IceAgent<Path extends IcePath> {
     if (this.remote === null) return;
     const sentMs = this.#init.clock.nowMs();
     const id = this.#init.randomBytes(STUN_ID_BYTES).toString('hex');
-    // Also when it asks for consent, as browsers do.
+    // Consent checks also nominate, as they do in browsers.
     const nominates = this.isControlling && pair === this.#selected;
     const attributes: Attribute[] = [
       [ATTRIBUTE.username, `${this.remote.ufrag}:${this.local.ufrag}`],

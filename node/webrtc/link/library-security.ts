@@ -1,7 +1,7 @@
-// DTLS, SRTP and data channels by node-datachannel. The library never sees the network: it talks over loopback to what it
-// takes for an ice-lite peer, and the link carries its datagrams. So targets, relays, restarts and the causes of ICE are
-// those of every link. Its descriptions are made up, with one track that gets all RTP and RTCP. It does not tell of
-// packets that it refuses, its times of arrival are those of its callbacks, and it does not always send close_notify.
+// Provides DTLS, SRTP and data channels through node-datachannel. The library only talks over loopback to what it sees
+// as an ice-lite peer, and the link forwards its datagrams, so target checks, relays, restarts and ICE errors work as
+// for any link. Its descriptions are synthetic, with one track that receives all RTP and RTCP. The library does not
+// report rejected packets, its arrival times are callback times, and it does not always send close_notify.
 
 import { createRequire } from 'node:module';
 import type * as NodeDataChannel from 'node-datachannel';
@@ -30,18 +30,18 @@ type Library = typeof NodeDataChannel;
 const LOOPBACK = '127.0.0.1';
 const MEDIA_MID = 'media';
 const PAYLOAD_TYPE = 96;
-/** The last stream of the library's SCTP. */
+/** The library's highest SCTP stream ID. */
 const UNUSED_STREAM = 1_023;
 const CHANNELS_MAX = 256;
-/** Of a message, and of all that wait in a channel. */
+/** Maximum size of a message, and of a channel's send buffer. */
 const MESSAGE_BYTES_MAX = 256 * 1024;
 
 let known: Library | string | undefined;
 
-/** Loads it; else a sentence on why there is none. */
+/** Loads the library, or returns a message that explains why it is unavailable. */
 export function dataChannelLibrary(): Library | string {
   try {
-    // Not an import, so that a bundle finds the package beside itself.
+    // Uses require, so that a bundle finds the package next to itself.
     known ??= createRequire(import.meta.url)('node-datachannel') as Library;
   } catch {
     known = `node-datachannel cannot be loaded on ${process.platform}-${process.arch}: install quilt-swarm with its optional dependencies`;
@@ -49,7 +49,7 @@ export function dataChannelLibrary(): Library | string {
   return known;
 }
 
-/** Rejects where there is no socket, or with the code QUILT_NO_LIBRARY. */
+/** Rejects if no socket can be opened, or with the code QUILT_NO_LIBRARY. */
 export async function openLibrarySecurity(init: SecurityInit, ports: Ports, labels: LinkInit['channels']): Promise<Security> {
   const library = dataChannelLibrary();
   if (typeof library === 'string') throw Object.assign(new Error(library), { code: 'QUILT_NO_LIBRARY' });
@@ -63,12 +63,12 @@ export async function openLibrarySecurity(init: SecurityInit, ports: Ports, labe
   } catch (error) {
     connection?.close();
     bridge.leave();
-    // The library names no code, and a socket is all that it needs so far.
+    // The library gives no error code, and a socket is the only resource that it has needed so far.
     throw Object.assign(error as Error, { code: 'EMFILE' });
   }
 }
 
-/** The library throws at what its own threads have closed a moment ago. */
+/** The library throws for objects that its threads have just closed. */
 function succeeds(call: () => void): boolean {
   try {
     call();
@@ -80,7 +80,7 @@ function succeeds(call: () => void): boolean {
 
 interface Components {
   readonly ports: Ports;
-  /** Our socket on loopback. */
+  /** The loopback socket that faces the library. */
   readonly bridge: Base;
   readonly connection: NodeDataChannel.PeerConnection;
   readonly track: NodeDataChannel.Track;
@@ -91,12 +91,12 @@ class LibrarySecurity implements Security {
   readonly #init: SecurityInit;
   readonly #components: Components;
   readonly #channels = new Set<NodeDataChannel.DataChannel>();
-  /** Of the application line; the library chooses it. */
+  /** MID of the application m-line, which the library chooses. */
   readonly #dataMid: string | undefined;
   readonly #ufrag: string;
   readonly #password = randomText(32);
   readonly #early: Uint8Array[] = [];
-  /** The library's socket, once its check has come. */
+  /** The library's address, known once its first check arrives. */
   #inner: NetAddress | null = null;
   #carrier: Carrier | null = null;
   #deadline: TimerEntry | null = null;
@@ -108,10 +108,10 @@ class LibrarySecurity implements Security {
     const { ports, connection, track } = components;
     this.#init = init;
     this.#components = components;
-    // Of this channel the peer never hears; without any the library would offer no SCTP.
+    // A placeholder channel that the peer never sees. Without any channel, the library would not offer SCTP.
     if (labels?.length === 0) this.#hold(connection.createDataChannel('', { negotiated: true, id: UNUSED_STREAM }));
     const channels = (labels ?? []).map((label) => connection.createDataChannel(label));
-    // It always offers: so either role of DTLS stays open.
+    // The library always offers, so that it can take either DTLS role.
     connection.setLocalDescription('offer');
     const sdp = connection.localDescription()?.sdp ?? '';
     const [, algorithm = '', value = ''] = /a=fingerprint:(\S+) (\S+)/.exec(sdp) ?? [];
@@ -120,8 +120,8 @@ class LibrarySecurity implements Security {
     this.#ufrag = ports.enrol(this.#takeCheck);
     for (const channel of channels) this.#adopt(channel);
     connection.onDataChannel((channel) => this.#adopt(channel));
-    // Each object of the library needs a listener for its end that holds it. Without one it keeps the process alive; and
-    // were it collected before, the library would write into freed memory.
+    // Each library object needs a close listener that references it. Without one it keeps the process alive, and if it
+    // were garbage-collected early, the library would write to freed memory.
     connection.onStateChange((state) => this.#takeState(state));
     track.onClosed(() => track.close());
     track.onOpen(() => this.#maybeSecure());
@@ -144,7 +144,7 @@ class LibrarySecurity implements Security {
   }
 
   sendRtp(length: number): void {
-    // Any view of bytes is a Buffer to an addon.
+    // The addon accepts any byte view as a Buffer.
     if (this.#state === 'secured') succeeds(() => this.#components.track.sendMessageBinary(this.#init.out.head(length) as Buffer));
   }
 
@@ -181,7 +181,8 @@ class LibrarySecurity implements Security {
     const shown = this.#components.connection.remoteFingerprint().value;
     if (shown !== '' && shown !== this.#promised) carrier.ended(...wrongCertificate(shown));
     else if (state !== 'failed') carrier.ended('dtls-closed', 'closed the connection (DTLS or SCTP)');
-    else if (this.#state === 'secured') carrier.ended('sctp-failed', 'did not take up SCTP: does it have data channels?');
+    else if (this.#state === 'secured')
+      carrier.ended('sctp-failed', 'did not accept the SCTP association: check that it supports data channels');
     else carrier.ended('dtls-handshake', 'failed the DTLS handshake');
   }
 
@@ -220,7 +221,10 @@ class LibrarySecurity implements Security {
     if (isMedia(first) || isDtls(first)) this.#carrier?.send(bytes.subarray(start, end));
   };
 
-  /** Whether the listener may be called. Callbacks of the library come in no order, so the first of any kind secures. */
+  /**
+   * Returns whether the listener may be called. The library's callbacks arrive in any order, so the first of any kind
+   * marks the link as secured.
+   */
   #maybeSecure(): boolean {
     const { clock, listener } = this.#init;
     if (this.#state === 'securing') {

@@ -1,6 +1,6 @@
-// One link: puts paths and ICE together, and carries the datagrams of its security. Packets are taken from every path and
-// sent on the selected one. During a restart there are two agents: the old one keeps its path alive until the new one
-// has found another.
+// One link: it combines paths with ICE and carries the datagrams of its security layer. Packets are accepted from every
+// path and sent on the selected one. During an ICE restart, the old agent keeps its path alive until the new agent has
+// selected one.
 
 import type { Clock, TimerEntry } from '../../base/clock.ts';
 import { formatCandidate, type Place, placeText, priorityOf } from './candidate.ts';
@@ -21,9 +21,9 @@ export interface IceLinkComponents extends Omit<PathsInit, 'isRelayOnly' | 'mile
   readonly onFreed: (link: IceLink) => void;
 }
 
-/** How long the path is kept for a security that cannot take its leave at once. */
+/** How long the path is kept for a security layer that cannot close immediately. */
 const LINGER_MS = 2_000;
-/** When all its candidates were refused, so long a peer that has ours may still show up from an address that is not. */
+/** If all of the peer's candidates were disallowed, it has this long to send a check from an allowed address. */
 const REFUSED_WAIT_MS = 2_000;
 
 export class IceLink implements Link, PathOwner, Carrier {
@@ -33,15 +33,15 @@ export class IceLink implements Link, PathOwner, Carrier {
   readonly #security: Security;
   readonly #name: string;
   readonly #paths: Paths;
-  /** Ours so far, and how many of them the listener has heard since ICE last began. */
+  /** The local candidates so far. `#emittedCount` is the number that the listener has received since ICE last started. */
   readonly #candidates: (string | null)[] = [];
   #toldCount = 0;
-  /** The latest agent, and the one whose path is used. */
+  /** The latest agent, and the agent whose path is in use. */
   #ice: IceAgent<Path>;
   #reached: IceAgent<Path> | null = null;
   #path: Path | null = null;
   #deadline: TimerEntry | null = null;
-  /** The first description: DTLS is not negotiated again. */
+  /** The first remote description, which is kept because DTLS is not renegotiated. */
   #remote: LinkParameters | null;
   #isClosed = false;
 
@@ -57,7 +57,7 @@ export class IceLink implements Link, PathOwner, Carrier {
     this.#ice = this.#createAgent(init.offered === null);
   }
 
-  /** Rejects where there is no socket. */
+  /** Rejects if no socket can be opened. */
   async open(): Promise<void> {
     const { offered, isRelayOnly } = this.#init;
     if (!isRelayOnly) {
@@ -134,7 +134,7 @@ export class IceLink implements Link, PathOwner, Carrier {
     else this.#deadline = clock.at(clock.nowMs() + LINGER_MS, () => this.free());
   }
 
-  /** Once, after `close`: gives the sockets back. */
+  /** Releases the sockets. Called once, after `close`. */
   free(): void {
     this.#clearDeadline();
     this.#path = null;
@@ -144,7 +144,7 @@ export class IceLink implements Link, PathOwner, Carrier {
   }
 
   send(datagram: Uint8Array): void {
-    // A farewell cannot wait on the last mile: its socket is given back next.
+    // A close_notify bypasses the impaired link, because its socket is released immediately afterwards.
     if (this.#isClosed) this.#path?.base.send(datagram, this.#path.remote);
     else this.#path?.send(datagram);
   }
@@ -210,12 +210,10 @@ export class IceLink implements Link, PathOwner, Carrier {
       isControlling,
       onSelected: (path, mapped, atMs) => this.#select(agent, path, mapped, atMs),
       onConsentLost: ({ remote }, how) => {
-        // Without consent not even a farewell may be sent.
+        // Without consent, not even a close_notify may be sent.
         this.#path = null;
-        const silence = `has answered no check for ${CONSENT_MS / 1000} s: it has stopped, has dropped this connection, or the way is cut`;
-        this.#fail(
-          targetFailure(`consent-${how}`, `${placeText(remote)} ${how === 'expired' ? silence : 'wants no more packets (STUN 403)'}`),
-        );
+        const silence = `has not responded to consent checks for ${CONSENT_MS / 1000} s: it has stopped or dropped this connection, or the network path is down`;
+        this.#fail(targetFailure(`consent-${how}`, `${placeText(remote)} ${how === 'expired' ? silence : 'revoked consent (STUN 403)'}`));
       },
     });
     return agent;

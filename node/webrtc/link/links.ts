@@ -1,5 +1,5 @@
-// All links of a process, and what they have in common: sockets, routes, the certificate. It decides who secures a link:
-// our own engine, or the library where there are data channels or OpenSSL cannot be called.
+// Creates all links of a process, and owns what they share: sockets, routes and the certificate. A link is secured with
+// Node's OpenSSL, or with node-datachannel if it has data channels or OpenSSL cannot be called.
 
 import { DelayLine } from '../../media/delay-line.ts';
 import { type OpenSsl, openSsl } from '../../media/openssl.ts';
@@ -14,12 +14,12 @@ import { createRoutes } from './routes.ts';
 import type { Security } from './security.ts';
 import type { LinkInit, Links, LinksInit } from './types.ts';
 
-/** The largest packet that is received, which a server passes on, and its protection. */
+/** The largest received packet, which a server may forward, plus the SRTP overhead. */
 const OUT_BYTES = 2_100;
-/** Links toward more hosts than this have sockets of their own. */
+/** Links to hosts beyond this number get dedicated sockets. */
 const SHARINGS_MAX = 1_024;
 
-/** `library`: OpenSSL, or why there is none. */
+/** `library` is OpenSSL, or the reason it is unavailable. */
 export function createLinks({ clock, network }: LinksInit, library: OpenSsl | string = openSsl()): Links {
   const out = new PacketScratch(OUT_BYTES);
   const ports = new Ports(network);
@@ -47,7 +47,7 @@ export function createLinks({ clock, network }: LinksInit, library: OpenSsl | st
   return {
     out: out.bytes,
     fallback:
-      typeof library === 'string' ? `${library}; node-datachannel carries WebRTC here, at three to seven times the processor time` : null,
+      typeof library === 'string' ? `${library}; WebRTC falls back to node-datachannel, which uses three to seven times as much CPU` : null,
     async open(init) {
       const toward = init.toward.replace(/^\[|\]$/g, '');
       const towardAddresses = await routes.addressesOf(toward);

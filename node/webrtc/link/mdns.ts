@@ -1,5 +1,5 @@
-// Asks the local network for the address behind a `.local` name, which browsers put into candidates in its stead. A
-// one-shot query (RFC 6762, 5.1): it is answered to the asker's own port, so no group is joined.
+// Resolves the `.local` names that browsers put in candidates instead of addresses. It sends a one-shot query (RFC
+// 6762, 5.1), which is answered by unicast, so no multicast group is joined.
 
 import { randomBytes } from 'node:crypto';
 import { createSocket } from 'node:dgram';
@@ -20,7 +20,7 @@ function queryOf(id: Buffer, name: string, type: number): Buffer {
   return Buffer.from([...id, 0, 0, 0, 1, 0, 0, 0, 0, 0, 0, ...labels, 0, 0, type, 0, INTERNET]);
 }
 
-/** A name ends with an empty label or a pointer, which is not followed. */
+/** Skips a name, which ends with an empty label or a pointer. Pointers are not followed. */
 function behindName(bytes: Buffer, start: number): number {
   for (let at = start; ; ) {
     const length = bytes[at] ?? 0;
@@ -29,13 +29,13 @@ function behindName(bytes: Buffer, start: number): number {
   }
 }
 
-/** The first address among the records of a response; takes any bytes. */
+/** Returns the first address in a response's records. Accepts any input. */
 export function addressIn(bytes: Buffer): string | null {
   if (bytes.length < HEADER_BYTES) return null;
   let at = HEADER_BYTES;
   for (let questions = bytes.readUInt16BE(4); questions > 0 && at < bytes.length; questions--) at = behindName(bytes, at) + 4;
   for (;;) {
-    // Type, class, time to live and length stand before it.
+    // Type, class, TTL and length precede the data.
     const data = behindName(bytes, at) + 10;
     if (data > bytes.length) return null;
     const type = bytes.readUInt16BE(data - 10);
@@ -46,7 +46,7 @@ export function addressIn(bytes: Buffer): string | null {
   }
 }
 
-/** On the interface of `source`, an IPv4 address of ours, and on no other. Null: nobody answered. */
+/** Queries only on the interface of `source`, a local IPv4 address. Resolves to null if there is no response. */
 export async function askMdns(name: string, source: string, clock: Clock, signal: AbortSignal): Promise<string | null> {
   const socket = createSocket('udp4');
   const id = randomBytes(2);

@@ -1,5 +1,5 @@
-// DTLS and SRTP by the OpenSSL of the node binary: packets are opened where the kernel put them, and sealed where they
-// were written. It has no data channels; what a peer sends on them is passed over.
+// Provides DTLS and SRTP with the OpenSSL in the Node binary. Packets are decrypted and encrypted in place. Data
+// channels are not supported, and anything sent on them is ignored.
 
 import type { OpenSsl } from '../../media/openssl.ts';
 import { SRTP_NOT_AUTHENTIC, SRTP_REPLAYED, SrtpReceiver, SrtpSender } from '../../wire/srtp.ts';
@@ -57,7 +57,7 @@ export class OwnSecurity implements Security {
 
   receive(bytes: Uint8Array, start: number, end: number, atMs: number): void {
     if (isDtls(bytes[start] as number)) return this.#takeDtls(bytes.subarray(start, end));
-    // Media may overtake the last flight of DTLS.
+    // Media may arrive before the last DTLS flight.
     if (this.#receiver === null) return;
     const { listener } = this.#init;
     const isReport = isRtcp(bytes, start);

@@ -1,19 +1,22 @@
-// What a link makes of the peer's description before anything is sent: whether it can be used at all, and
-// who begins DTLS (RFC 8842, 5).
+// Checks the transport parameters of the peer's description before anything is sent, and determines the DTLS role (RFC
+// 8842, 5).
 
 import { usableFingerprints } from './dtls.ts';
 import { targetFailure } from './gate.ts';
 import type { Credentials } from './ice.ts';
 import type { LinkFailure, LinkParameters } from './types.ts';
 
-/** Wider than RFC 8839 allows, as servers are. */
+/** More lenient than RFC 8839, as real servers are. */
 const CREDENTIAL = /^[!-~]{1,256}$/;
 
 export function flawOf({ ufrag, password, fingerprints }: LinkParameters): LinkFailure | null {
   if (!CREDENTIAL.test(ufrag) || !CREDENTIAL.test(password))
-    return targetFailure('ice-no-credentials', "the peer's description has no a=ice-ufrag and a=ice-pwd that can be used");
+    return targetFailure('ice-no-credentials', "the peer's description has no usable a=ice-ufrag and a=ice-pwd");
   if (usableFingerprints(fingerprints).length === 0)
-    return targetFailure('dtls-no-fingerprint', "the peer's description has no a=fingerprint by SHA-1 or SHA-2, so nothing says who it is");
+    return targetFailure(
+      'dtls-no-fingerprint',
+      "the peer's description has no SHA-1 or SHA-2 a=fingerprint, so the peer cannot be authenticated",
+    );
   return null;
 }
 

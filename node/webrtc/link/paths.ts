@@ -1,7 +1,7 @@
-// The ways between one link and its peer. Each candidate of the peer is paired with the socket that the routing table
-// names for it, opened when it is needed, and with each relay; the peer learns of such a socket by our checks. So a
-// second interface, IPv6 and a shared socket that is taken for this peer are one case. Which way works is ice.ts.
-// All that goes over a path crosses the participant's last mile, where that is impaired.
+// Manages the candidate pairs (paths) of one link. Each remote candidate is paired with every relay and with the socket
+// that the routing table selects for it, which is opened on demand and which the peer discovers through checks. This
+// one mechanism covers multiple interfaces, IPv6, and a shared socket on which the peer's address is taken. ice.ts
+// selects the path, and all traffic passes through the participant's impaired link, if any.
 
 import { isIP } from 'node:net';
 import type { DelayLine } from '../../media/delay-line.ts';
@@ -15,7 +15,7 @@ import type { IcePath } from './ice.ts';
 import type { Base, Ports, Receiver, Sharing } from './ports.ts';
 import type { Routes } from './routes.ts';
 
-/** Candidates leave room for the addresses that only the peer's checks tell. */
+/** Leaves room for peer-reflexive addresses, which are learned from the peer's checks. */
 const CANDIDATES_MAX = 24;
 const PATHS_MAX = 100;
 
@@ -29,7 +29,7 @@ export interface PathsInit {
   readonly ports: Ports;
   readonly routes: Routes;
   readonly gate: Gate;
-  /** Null: the link's sockets are its own. */
+  /** Null if the link uses dedicated sockets. */
   readonly sharing: Sharing | null;
   readonly isRelayOnly: boolean;
   readonly owner: PathOwner;
@@ -41,7 +41,7 @@ export class Path implements IcePath, Receiver {
   readonly base: Base;
   readonly remote: NetAddress;
   readonly priority: number;
-  /** The peer has named or used it since the last restart. */
+  /** The peer has signaled or used this path since the last restart. */
   isFresh = true;
   readonly #owner: PathOwner;
   readonly #line: DelayLine;
@@ -75,7 +75,7 @@ export class Path implements IcePath, Receiver {
     else this.#owner.receive(this, bytes, start, end, atMs);
   }
 
-  /** What is still on the last mile is lost. */
+  /** Packets still on the impaired link are discarded. */
   close(): void {
     this.#mile = undefined;
     this.#up?.close();
@@ -100,7 +100,7 @@ export class Paths {
   readonly #isShared: boolean;
   readonly #sockets = new Map<string, Promise<Base>>();
   readonly #bases: Base[] = [];
-  /** The peer's, with their priorities: for relays that come after them. */
+  /** The remote candidates and their priorities, kept for relays that are allocated later. */
   readonly #candidates = new Map<NetAddress, number>();
   #isClosed = false;
 
@@ -109,7 +109,7 @@ export class Paths {
     this.#isShared = init.sharing?.isSafe ?? false;
   }
 
-  /** The link's socket at this address of ours. Rejects as Node's sockets do. */
+  /** Returns the link's socket at a local address. Rejects with a socket error. */
   socketAt(host: string, isShared = this.#isShared): Promise<Base> {
     const key = `${host} ${isShared}`;
     const socket = this.#sockets.get(key) ?? this.#init.ports.take(host, isShared).then((base) => this.adopt(base));
@@ -117,19 +117,19 @@ export class Paths {
     return socket;
   }
 
-  /** It is left with the link. */
+  /** Takes ownership of a base, which is released with the link. */
   adopt(base: Base): Base {
     if (this.#isClosed) base.leave();
     else this.#bases.push(base);
     return base;
   }
 
-  /** One that was adopted has got its address. */
+  /** Pairs an adopted relay once it has its address. */
   pairRelay(relay: Base): void {
     for (const [remote, priority] of this.#candidates) this.#pair(relay, remote, priority);
   }
 
-  /** One that has passed the gate. Never rejects. */
+  /** Adds a candidate that has passed the address gate. Never rejects. */
   async add(candidate: Candidate): Promise<void> {
     const { network, routes, gate, isRelayOnly } = this.#init;
     const { host, port, priority } = candidate;
@@ -149,13 +149,13 @@ export class Paths {
     for (const base of this.#bases) if (base.isRelay && remote !== null) this.#pair(base, remote, priority);
   }
 
-  /** The path on which an authentic check came; null where we may not answer on it. */
+  /** Returns the path on which an authenticated check arrived, or null if responding on it is not allowed. */
   ofCheck(base: Base, remote: NetAddress, priority: number): Path | null {
     const isAdmitted = this.all.some((path) => path.remote === remote) || this.#init.gate.admits(remote);
     return isAdmitted && this.#bases.includes(base) ? this.#pair(base, remote, priority) : null;
   }
 
-  /** Paths outlast one restart, because a peer need not repeat its candidates, or may send new ones ahead. */
+  /** Paths survive one restart, because a peer need not repeat its candidates, and may send new ones early. */
   restart(inUse: Path | null): void {
     this.#keep((path) => path.isFresh || path === inUse);
     for (const path of this.all) path.isFresh = false;

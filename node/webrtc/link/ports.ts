@@ -1,6 +1,7 @@
-// The UDP sockets of all links, and whose a packet is: a check belongs to the link that its user name names, anything
-// else to whoever has claimed the sender's address at that socket. So links can share a socket, and its batches, as long
-// as their peers' addresses differ. Whether they do is learnt from the first ones (`Sharing`).
+// Owns the UDP sockets of all links and demultiplexes their packets. A connectivity check goes to the link named by its
+// username, and any other packet to the link that has claimed the sender's address on that socket. Links can therefore
+// share a socket and its batches as long as their peers' addresses differ, which `SocketSharing` learns from the first
+// links.
 
 import type { PacketNetwork, PacketSink, PacketSocket } from '../../media/packet-batch.ts';
 import type { NetAddress } from '../../media/udp.ts';
@@ -9,33 +10,36 @@ import { randomBytes } from './small-crypto.ts';
 import { decodeStun, METHOD, type StunMessage, usernameOf } from './stun.ts';
 
 export interface Receiver {
-  /** The bytes last until the call returns. None: the packet was too long. */
+  /** The bytes are valid only during the callback. An empty range means that the packet was too long. */
   receive(bytes: Uint8Array, start: number, end: number, atMs: number): void;
 }
 
-/** An address of ours that packets leave from: a socket, or a relay. */
+/** An ICE base: a local address from which packets are sent, either a socket or a relay. */
 export interface Base {
   readonly local: Place;
   readonly isRelay: boolean;
-  /** False: what comes from there is somebody else's. */
+  /** Returns false if another receiver has claimed the address. */
   claim(remote: NetAddress, receiver: Receiver): boolean;
   release(remote: NetAddress): void;
   send(bytes: Uint8Array, to: NetAddress): void;
   drops(): number;
-  /** Once for each time that it was taken. */
+  /** Must be called once for each acquisition. */
   leave(): void;
 }
 
-/** `sender` makes the address known for good, so it is asked only of a request that is authentic. */
+/** `sender` interns the address, so it must be called only for an authenticated request. */
 export type CheckTaker = (request: StunMessage, base: Base, sender: () => NetAddress | null, atMs: number) => void;
 
-/** The ufrags of one link begin alike. */
+/** Length of the prefix shared by all ufrags of one link. */
 const LINK_NAME_LENGTH = 8;
-/** More of them make longer batches, and fill the socket's buffer sooner. */
+/** More links per socket give larger batches, but fill the socket's buffer sooner. */
 const LINKS_A_SOCKET = 512;
-/** Links at the same time whose peers' addresses all differ, before that is believed of the next ones. */
+/** Number of concurrent links with distinct peer addresses required before sockets are shared. */
 export const LINKS_TO_PROVE = 8;
-/** In a row, after two links had the same: a server with a port for each may hand one out again before its link has closed. */
+/**
+ * Consecutive distinct addresses required after a collision. A server with a port per client may reuse one before the
+ * old link has closed.
+ */
 const ADDRESSES_TO_PROVE_AGAIN = 256;
 
 export const randomText = (length: number): string => randomBytes(length / 2).toString('hex');
@@ -43,8 +47,8 @@ export const randomText = (length: number): string => randomBytes(length / 2).to
 export const isCheck = (bytes: Uint8Array, start: number): boolean => bytes[start] === 0 && bytes[start + 1] === METHOD.binding;
 
 /**
- * Whether the links to one server may share sockets. A candidate is told before the server's is known, and a server with
- * one port for all may give an address to the last link that names it: so nothing is shared on a guess.
+ * Decides whether links to one server may share sockets. The local candidate is signaled before the server's is known,
+ * and a single-port server may assign an address to the last link that uses it, so sharing starts only with evidence.
  */
 export class Sharing {
   readonly #owners = new Map<NetAddress, object>();
@@ -104,7 +108,7 @@ interface Tenancy {
 }
 
 export class Ports implements PacketSink {
-  /** Who waits for a server's response, by transaction: many links of one socket may ask the same server. */
+  /** Pending STUN and TURN transactions by ID, because many links on one socket may query the same server. */
   readonly askers = new Map<string, (response: StunMessage) => void>();
   readonly #network: PacketNetwork;
   readonly #checkTakers = new Map<string, CheckTaker>();
@@ -117,7 +121,7 @@ export class Ports implements PacketSink {
     network.setSink(this);
   }
 
-  /** Returns a name: checks for ufrags that begin with it go to the taker. */
+  /** Registers a handler and returns a ufrag prefix. Checks for ufrags with that prefix go to the handler. */
   enrol(taker: CheckTaker): string {
     const name = randomText(LINK_NAME_LENGTH);
     if (this.#checkTakers.has(name)) return this.enrol(taker);
@@ -129,7 +133,7 @@ export class Ports implements PacketSink {
     this.#checkTakers.delete(name);
   }
 
-  /** A socket at this address of ours. Rejects as Node's sockets do. */
+  /** Acquires a socket at a local address. Rejects with a socket error. */
   take(host: string, isShared: boolean): Promise<Base> {
     const roomy = isShared ? this.#shared.values().find((each) => each.host === host && each.users < LINKS_A_SOCKET) : undefined;
     const tenancy = roomy ?? this.#open(host);
@@ -147,7 +151,7 @@ export class Ports implements PacketSink {
     port.receivers.get(from)?.receive(bytes, offset, end, atMs);
   }
 
-  /** Links queue nothing with a tag; the network counts what did not leave. */
+  /** Links queue no tagged packets. The network counts the send failures. */
   unsent(): void {}
 
   #maybeTakeStun(port: Port, start: number, end: number, atMs: number): boolean {
@@ -178,7 +182,7 @@ export class Ports implements PacketSink {
     };
     const refused = (error: unknown): never => {
       this.#shared.delete(tenancy);
-      // The table of addresses is full. Without a code it would count against the target.
+      // The address table is full. Without a code, the error would count against the target.
       throw error instanceof RangeError ? Object.assign(error, { code: 'ENOBUFS' }) : error;
     };
     const socket = this.#network.openPackets({ host, port: 0, tag, sendsTrains: true });

@@ -1,5 +1,5 @@
-// What links ask the machine, asked once for all of them: the addresses of a name, and which of our own addresses leads
-// to a host. Answers are kept for a while; failures are not.
+// Caches the system lookups that links share: the addresses of a hostname, and the local address that routes to a host.
+// Results are cached for a limited time, and failures are not cached.
 
 import { lookup } from 'node:dns/promises';
 import type { Clock } from '../../base/clock.ts';
@@ -7,12 +7,12 @@ import { localAddressToward } from '../../media/local-address.ts';
 
 const KEPT_MS = 30_000;
 const KEPT_MAX = 1_024;
-/** Nothing is sent there. */
+/** No packet is sent to this port. */
 const ANY_PORT = 9;
 
-/** Both reject with a `code` as Node has it. */
+/** Both functions reject with a Node-style `code`. */
 export interface Routes {
-  /** At least one, IPv4 first; a literal is its own. */
+  /** Resolves to at least one address, IPv4 first. An IP literal resolves to itself. */
   readonly addressesOf: (host: string) => Promise<readonly string[]>;
   readonly sourceToward: (address: string) => Promise<string>;
 }

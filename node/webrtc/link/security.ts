@@ -1,6 +1,6 @@
-// What stands on the path that ICE has found: DTLS, SRTP, and data channels where there are any. There are two:
-// own-security.ts, and library-security.ts for what that cannot do. Each tells the link's listener by itself of keys,
-// packets and channels.
+// The interface of the security layer on top of the ICE path: DTLS, SRTP and any data channels. openssl-security.ts
+// implements it, and library-security.ts covers what that cannot do. Each reports keys, packets and channels directly
+// to the link's listener.
 
 import type { Clock } from '../../base/clock.ts';
 import type { PacketScratch } from '../../media/packet-scratch.ts';
@@ -12,24 +12,24 @@ export interface SecurityInit extends Pick<LinkInit, 'listener' | 'timeoutMs'> {
   readonly out: PacketScratch;
 }
 
-/** The link, as seen from above it. */
+/** The view of the link that the security layer gets. */
 export interface Carrier {
   send(datagram: Uint8Array): void;
-  /** `what` goes on a sentence that begins with the peer. */
+  /** `what` completes a sentence whose subject is the peer. */
   ended(cause: string, what: string): void;
 }
 
-/** Receives DTLS and SRTP, also before `start`. */
+/** Receives DTLS and SRTP packets, even before `start`. */
 export interface Security extends Receiver, Pick<Link, 'sendRtp' | 'sendRtcp'> {
   readonly fingerprints: LinkParameters['fingerprints'];
-  /** Once, when there is a path. */
+  /** Called once, when a path is selected. */
   start(remote: LinkParameters, carrier: Carrier): void;
-  /** Tells the peer. False: that takes a moment, and the carrier is needed until `free`. */
+  /** Notifies the peer. Returns false if that takes time, in which case the carrier is needed until `free`. */
   close(): boolean;
   free(): void;
 }
 
-/** Datagrams that are kept of a peer who begins DTLS before we have its answer or a path. */
+/** Datagrams buffered from a peer that starts DTLS before its answer has arrived or a path exists. */
 export const EARLY_MAX = 4;
 
 // RFC 7983, 7, and RFC 5761, 4.
@@ -41,12 +41,15 @@ type Ending = readonly [cause: string, what: string];
 
 export const wrongCertificate = (shown: string): Ending => [
   'dtls-fingerprint',
-  `showed a certificate that is not the one of its a=fingerprint, but ${shown}`,
+  `presented a certificate that does not match its a=fingerprint: ${shown}`,
 ];
 
 export function timeIsUp(timeoutMs: number, hasHeard: boolean, isClient: boolean): Ending {
   if (hasHeard)
-    return ['dtls-timeout', `began DTLS and did not finish in ${timeoutMs} ms: it is overloaded, or large packets are lost (MTU)`];
-  const missed = isClient ? 'did not answer our ClientHello' : 'sent no ClientHello, although its a=setup says that it would';
-  return ['dtls-no-answer', `answered ICE, but in ${timeoutMs} ms ${missed}`];
+    return [
+      'dtls-timeout',
+      `started DTLS but did not finish within ${timeoutMs} ms: it is overloaded, or large packets are being lost (MTU)`,
+    ];
+  const missed = isClient ? 'did not respond to the ClientHello' : 'sent no ClientHello, although its a=setup makes it the DTLS client';
+  return ['dtls-no-answer', `completed ICE, but within ${timeoutMs} ms ${missed}`];
 }

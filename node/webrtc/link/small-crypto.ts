@@ -1,5 +1,5 @@
-// Random bytes and signatures for the many small messages of ICE and DTLS. For each call, randomBytes and createHmac make
-// a native object, which costs more to make and to collect than the work that it does. These make none.
+// Random bytes and HMACs for the many small messages of ICE and DTLS. Node's randomBytes and createHmac allocate a
+// native object per call, which costs more to create and collect than the work itself. These functions allocate none.
 
 import { hash, randomFillSync } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
@@ -7,20 +7,20 @@ import { assert } from '../../base/assert.ts';
 const store = Buffer.allocUnsafeSlow(4_096);
 let storedBytes = 0;
 
-/** From the system's randomness; none is handed out twice. */
+/** Returns bytes from the system's random source. No byte is returned twice. */
 export function randomBytes(count: number): Buffer {
-  assert(count <= store.length, 'a few random bytes');
+  assert(count <= store.length, 'the count must not exceed the random pool size');
   if (count > storedBytes) storedBytes = randomFillSync(store).length;
   storedBytes -= count;
   return Buffer.from(store.subarray(storedBytes, storedBytes + count));
 }
 
-/** Of both hashes. */
+/** Block size of both SHA-1 and SHA-256. */
 const BLOCK_BYTES = 64;
 
 /** RFC 2104. */
 export function hmac(algorithm: 'sha1' | 'sha256', key: string | Uint8Array, message: Uint8Array): Buffer {
-  // By way of a text, the digest lands in Node's pool of small buffers and needs no memory of its own.
+  // Converting through a string places the digest in Node's small-buffer pool, which avoids a separate allocation.
   const digestOf = (bytes: Uint8Array): Buffer => Buffer.from(hash(algorithm, bytes, 'binary'), 'binary');
   const whole = typeof key === 'string' ? Buffer.from(key) : key;
   const short = whole.length > BLOCK_BYTES ? digestOf(whole) : whole;

@@ -1,5 +1,6 @@
-// STUN messages (RFC 8489) with the attributes of ICE (RFC 8445) and TURN (RFC 8656). Reading takes any bytes and never
-// throws; what stands behind MESSAGE-INTEGRITY is not believed. When to send what is ice.ts and turn.ts.
+// Encodes and decodes STUN messages (RFC 8489), with the attributes of ICE (RFC 8445) and TURN (RFC 8656). Decoding
+// accepts any input, never throws, and ignores attributes after MESSAGE-INTEGRITY. The protocol logic is in ice.ts and
+// turn.ts.
 
 import { timingSafeEqual } from 'node:crypto';
 import { crc32 } from 'node:zlib';
@@ -39,24 +40,24 @@ const DIGEST_BYTES = 20;
 const INTEGRITY_BYTES = 4 + DIGEST_BYTES;
 const FINGERPRINT_BYTES = 8;
 
-/** A number has 32 bits; a place is written in the XOR form. */
+/** A number is encoded in 32 bits, and an address in XOR form. */
 export type Attribute = readonly [type: number, value: Uint8Array | string | number | Place];
 export type StunKey = string | Uint8Array;
 
 export interface StunMessage {
   readonly method: number;
   readonly class: number;
-  /** Of the transaction, in hex. */
+  /** The transaction ID, in hex. */
   readonly id: string;
-  /** The first of each type. */
+  /** The first attribute of each type. */
   readonly attributes: ReadonlyMap<number, Buffer>;
-  /** A copy of the whole. */
+  /** A copy of the whole message. */
   readonly bytes: Buffer;
 }
 
 export const padded = (length: number): number => (length + 3) & ~3;
 
-/** With MESSAGE-INTEGRITY where there is a key, and always with FINGERPRINT. `type`: a method and a class. */
+/** Adds MESSAGE-INTEGRITY if there is a key, and always FINGERPRINT. `type` combines a method and a class. */
 export function encodeStun(type: number, id: string, attributes: readonly Attribute[], key: StunKey | null): Buffer {
   const header = Buffer.allocUnsafe(STUN_HEADER_BYTES).fill(0);
   header.writeUInt16BE(type, 0);
@@ -97,14 +98,14 @@ function bytesOf(value: Attribute[1], header: Buffer): Uint8Array {
 
 const fingerprintOf = (bytes: Buffer, end: number): number => crc32(bytes.subarray(0, end)) ^ FINGERPRINT_MASK;
 
-/** Over bytes[0, end), with a length as if the message ended behind the digest. */
+/** Computes the digest of bytes[0, end), with the length field set as if the message ended after the digest. */
 function digestOf(bytes: Buffer, end: number, key: StunKey): Buffer {
   const signed = Buffer.from(bytes.subarray(0, end));
   signed.writeUInt16BE(end + INTEGRITY_BYTES - STUN_HEADER_BYTES, 2);
   return hmac('sha1', key, signed);
 }
 
-/** Null: no STUN message, or its fingerprint is wrong. */
+/** Returns null if the datagram is not a STUN message or has a wrong fingerprint. */
 export function decodeStun(datagram: Uint8Array): StunMessage | null {
   if (datagram.length < STUN_HEADER_BYTES || datagram.length % 4 !== 0) return null;
   const bytes = Buffer.from(datagram);
@@ -149,7 +150,7 @@ export const errorAttribute = (code: number, reason: string): Attribute => [
   Buffer.concat([Uint8Array.of(0, 0, Math.floor(code / 100), code % 100), Buffer.from(reason)]),
 ];
 
-/** `code` is 0 where none is given; `text` has it with the reason, and is fit to be shown. */
+/** `code` is 0 if absent. `text` has the code and the reason, sanitized for display. */
 export function errorOf(message: StunMessage): { readonly code: number; readonly text: string } {
   const value = message.attributes.get(ATTRIBUTE.errorCode) ?? Buffer.alloc(0);
   const code = ((value[2] ?? 0) & 7) * 100 + (value[3] ?? 0);

@@ -1,5 +1,6 @@
-// The way to a TURN server, over UDP, TCP or TLS: whole messages in and out (RFC 8656, 12.5). Each allocation has a line
-// of its own, because the server knows it by that. Certificates are checked as Node does it.
+// The transport to a TURN server over UDP, TCP or TLS, which exchanges whole messages (RFC 8656, 12.5). Each allocation
+// has a dedicated transport, because the server identifies it by its 5-tuple. Certificates are verified with Node's
+// defaults.
 
 import { connect, isIP } from 'node:net';
 import { connect as connectSecurely, createSecureContext, type SecureContext } from 'node:tls';
@@ -11,7 +12,7 @@ import type { Base, Receiver } from './ports.ts';
 import { padded, STUN_HEADER_BYTES } from './stun.ts';
 
 export interface Line {
-  /** Copies. The length is a multiple of four. */
+  /** Copies the message, whose length must be a multiple of four. */
   send(message: Uint8Array): void;
   drops(): number;
   close(): void;
@@ -22,12 +23,12 @@ export interface LineUser extends Receiver {
 }
 
 export const CHANNEL_HEADER_BYTES = 4;
-/** Beyond this, packets are lost as on any path that is too narrow: a second of video. */
+/** About one second of video. Beyond this, packets are dropped as on a congested path. */
 const WAITING_BYTES_MAX = 256 * 1024;
-/** As over UDP. */
+/** The same limit as over UDP. */
 const MESSAGE_BYTES_MAX = 2_048;
 
-/** One for all: making it costs more than a handshake. */
+/** Shared, because creating it costs more than a handshake. */
 let secureContext: SecureContext | undefined;
 
 export const isChannelData = (bytes: Uint8Array, start: number): boolean => (bytes[start] as number) >> 6 === 1;
@@ -64,7 +65,7 @@ export function streamLine({ host, address, port, transport }: AdmittedServer, c
     },
     drops: () => 0,
     close() {
-      // The farewells leave first, unless the server has stopped reading.
+      // Sends the final messages first, unless the server has stopped reading.
       socket.destroySoon();
       socket.setTimeout(1_000, () => socket.destroy()).unref();
     },

@@ -1,5 +1,6 @@
-// One allocation at a TURN server (RFC 8656) as a base of paths. Each peer gets a channel, which is its permission too;
-// allocation and channels are refreshed until it is left. Credentials are the long-term ones with MD5 (RFC 8489, 9.2).
+// One TURN allocation (RFC 8656), used as an ICE base. Each peer gets a channel, which also installs its permission.
+// The allocation and its channels are refreshed until it is closed. Authentication uses long-term credentials with MD5
+// (RFC 8489, 9.2).
 
 import { hash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
@@ -34,14 +35,14 @@ export interface RelayInit extends Pick<Asking, 'clock' | 'askers'> {
   readonly server: AdmittedServer;
   readonly openLine: (user: LineUser) => Line;
   readonly takeCheck: CheckTaker;
-  /** Nothing goes to this peer any more; null: to none. */
+  /** Reports that `remote` can no longer be reached, or that no peer can if it is null. */
   readonly onTrouble: (failure: LinkFailure, relay: Base, remote: NetAddress | null) => void;
 }
 
 interface Peer {
   readonly remote: NetAddress;
   readonly channel: number;
-  /** Null when released. The number stays the address's: the server remembers it. */
+  /** Null once released. The channel number stays bound to the address, because the server remembers it. */
   receiver: Receiver | null;
 }
 
@@ -58,22 +59,22 @@ const UNAUTHENTICATED = 401;
 const ALLOCATION_MISMATCH = 437;
 const STALE_NONCE = 438;
 const ADVICE: Readonly<Record<number, string>> = {
-  401: ': look at username and credential, which may have expired',
-  403: ': it denies that address or this user',
-  486: ': this user has all the allocations that it grants',
-  508: ': it is out of ports or bandwidth',
+  401: ': check username and credential, which may have expired',
+  403: ': the server denies that address or this user',
+  486: ': this user has reached the allocation quota',
+  508: ': the server is out of ports or bandwidth',
 };
 
 const scratch = new PacketScratch(2_200);
 
 export class Relay implements Base, LineUser {
   readonly isRelay = true;
-  /** Known once it is allocated. */
+  /** The relayed address, known after allocation. */
   local: Place = { host: '', port: 0 };
   readonly #init: RelayInit;
   readonly #line: Line;
   readonly #leaving = new AbortController();
-  /** By channel. */
+  /** Indexed by channel. */
   readonly #peers: Peer[] = [];
   #key: Uint8Array | null = null;
   #identity: readonly Attribute[] = [];
@@ -85,7 +86,7 @@ export class Relay implements Base, LineUser {
     setMaxListeners(0, this.#leaving.signal);
   }
 
-  /** `mismatch`: the server remembers an earlier user of our port, and another port will do. */
+  /** 'mismatch' means that the server still has an allocation for an earlier user of this port, so another port should be tried. */
   async allocate(isIpv6: boolean, timeoutMs: number): Promise<'allocated' | 'mismatch' | 'failed'> {
     const attributes: Attribute[] = [[ATTRIBUTE.requestedTransport, UDP]];
     if (isIpv6) attributes.push([ATTRIBUTE.requestedFamily, IPV6]);
@@ -105,7 +106,7 @@ export class Relay implements Base, LineUser {
     if (peer.channel >= CHANNEL_FIRST + CHANNELS_MAX) return false;
     peer.receiver = receiver;
     this.#peers[peer.channel - CHANNEL_FIRST] = peer;
-    // Nothing waits for it: a check that overtakes it is repeated.
+    // Not awaited, because a check that arrives before the binding is retransmitted.
     void this.#bind(peer);
     return true;
   }
@@ -184,7 +185,10 @@ export class Relay implements Base, LineUser {
     if (request !== null) this.#init.takeCheck(request, this, sender, atMs);
   }
 
-  /** Again with credentials where the server wants them, and again where its nonce has changed. Null once it is left. */
+  /**
+   * Sends a request, and retries after an authentication challenge or a stale nonce. Resolves to null without a
+   * response or once closed.
+   */
   async #ask(method: number, attributes: readonly Attribute[], timeoutMs = REFRESH_TIMEOUT_MS): Promise<StunMessage | null> {
     const { clock, askers, server } = this.#init;
     const { username = '', credential = '' } = server;
@@ -231,15 +235,15 @@ export class Relay implements Base, LineUser {
 
   async #refresh(): Promise<void> {
     const response = await this.#ask(METHOD.refresh, [[ATTRIBUTE.lifetime, LIFETIME_S]]);
-    if (response?.class !== CLASS.success) return this.#fail(this.#failureOf('turn-lost', 'more time for its allocation', response));
+    if (response?.class !== CLASS.success) return this.#fail(this.#failureOf('turn-lost', 'an allocation refresh', response));
     this.#planRefresh(response);
     for (const peer of this.#peers) if (peer.receiver !== null) void this.#bind(peer);
   }
 
   #failureOf(cause: string, wish: string, response: StunMessage | null): LinkFailure {
     const error = response === null ? null : errorOf(response);
-    const answer = error === null ? 'did not answer' : `said ${error.text}${ADVICE[error.code] ?? ''}`;
-    return targetFailure(cause, `${this.#init.server.url} was asked for ${wish} and ${answer}`);
+    const answer = error === null ? 'got no response' : `was rejected with ${error.text}${ADVICE[error.code] ?? ''}`;
+    return targetFailure(cause, `${this.#init.server.url}: the request for ${wish} ${answer}`);
   }
 
   #fail(failure: LinkFailure): void {

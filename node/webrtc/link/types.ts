@@ -1,12 +1,13 @@
-// A link is the one secured path of a peer connection: ICE (RFC 8445), DTLS-SRTP (RFC 5764), everything bundled and RTCP
-// multiplexed. It takes and gives plain RTP and RTCP, and knows nothing of SDP's media or of what the packets mean.
+// Interfaces of a link, the single secured transport of a peer connection: ICE (RFC 8445) and DTLS-SRTP (RFC 5764),
+// with all media bundled and RTCP multiplexed. A link exchanges plain RTP and RTCP, and knows nothing about SDP media
+// sections or packet contents.
 
 import type { Clock } from '../../base/clock.ts';
 import type { Mile } from '../../media/mile.ts';
 import type { PacketNetwork } from '../../media/packet-batch.ts';
 import type { RtcTransport } from '../../wire/sdp-webrtc.ts';
 
-/** What one side's description says of its end. */
+/** The transport parameters in one side's description. */
 export type LinkParameters = RtcTransport;
 
 export interface IceServer {
@@ -18,92 +19,101 @@ export interface IceServer {
 
 export interface LinkFailure {
   readonly side: 'target' | 'generator';
-  /** From a small set, its phase first: `ice-no-answer`, `dtls-fingerprint`, `consent-expired`. */
+  /** Stable identifier that starts with the phase: `ice-no-answer`, `dtls-fingerprint`, `consent-expired`. */
   readonly cause: string;
-  /** For a person: with whom, and what to look at. */
+  /** A description for the user: the peer concerned, and what to check. */
   readonly detail: string;
 }
 
 /** A data channel (RFC 8831). */
 export interface Channel {
   readonly label: string;
-  /** False: it is closed, or too much waits in it. */
+  /** Returns false if the channel is closed or its send buffer is full. */
   send(message: string | Uint8Array): boolean;
   onMessage: ((message: string | Uint8Array) => void) | null;
 }
 
-/** Never called from within `Links.open`, nor after `close`. Times are the clock's; those of packets are the kernel's. */
+/**
+ * Never called synchronously from `Links.open`, or after `close`. Times are on the worker's clock, and packet times
+ * come from the kernel.
+ */
 export interface LinkListener {
-  /** One of our own, as in SDP without `a=`; null after the last. */
+  /** A local candidate in SDP form without `a=`, or null after the last. */
   candidate(line: string | null): void;
-  /** A pair of candidates works; again after a restart. `kind`: of our own candidate. */
+  /** A candidate pair works. Called again after a restart. `kind` is the type of the local candidate. */
   reached(atMs: number, kind: 'host' | 'srflx' | 'relay'): void;
-  /** Once: there are keys, and the peer is who its fingerprint says. */
+  /** Called once, when keys are established and the peer's fingerprint is verified. */
   secured(atMs: number): void;
-  /** Authentic, not seen before, and opened in bytes[start, end), which last until the call returns. */
+  /** An authenticated, non-replayed packet, decrypted in bytes[start, end). The bytes are valid only during the callback. */
   rtp(bytes: Uint8Array, start: number, end: number, atMs: number): void;
   rtcp(bytes: Uint8Array, start: number, end: number, atMs: number): void;
-  /** A packet that was no use: `auth`, `replayed`, `malformed`. */
+  /** An unusable packet: `auth`, `replayed` or `malformed`. */
   rejected(kind: string): void;
-  /** A channel is open, ours or the peer's. */
+  /** A local or remote data channel has opened. */
   channel(channel: Channel): void;
-  /** Once; the link has closed itself. */
+  /** Called once, after the link has closed itself. */
   failed(failure: LinkFailure): void;
 }
 
 export interface LinkInit {
-  /** The peer's, where it has offered; null: we offer. */
+  /** The peer's parameters if it made the offer, or null if the local side offers. */
   readonly offered: LinkParameters | null;
-  /** A host near the peer, as its signalling server: the route to it decides the address of the host candidate. */
+  /** A host near the peer, such as its signaling server. The route to it determines the host candidate's address. */
   readonly toward: string;
   readonly iceServers: readonly IceServer[];
   readonly isRelayOnly: boolean;
-  /** `shared`: links share a socket as long as their peers' addresses differ. */
+  /** With `shared`, links share a socket as long as their peers' addresses differ. */
   readonly ports: 'shared' | 'own';
-  /** Labels of the data channels that we open; null: the link carries none, also none of the peer's. */
+  /** Labels of the data channels to open. If null, the link has no data channels, not even the peer's. */
   readonly channels: readonly string[] | null;
-  /** For ICE, and again for DTLS. */
+  /** Applies separately to ICE and to DTLS. */
   readonly timeoutMs: number;
-  /** Throws for a `host:port` that the run does not list (P7); nothing is sent there. */
+  /** Throws for a `host:port` that is not an allowed target of the run. Nothing is sent to it. */
   readonly admitTarget: (hostPort: string) => void;
   readonly listener: LinkListener;
-  /** Of the participant whose link it is. */
+  /** The impaired link of the participant that owns this link. */
   readonly mile?: Mile | undefined;
 }
 
 export interface Link {
   readonly local: LinkParameters;
-  /** Of the last check that was answered; null before. */
+  /** From the last successful check, or null before the first. */
   readonly roundTripMs: number | null;
-  /** The answer, or any later description. Other credentials than before restart ICE, with new ones of ours unless `restart` made them. */
+  /**
+   * Applies the answer or a later description. Changed credentials restart ICE, with new local credentials unless
+   * `restart` has already created them.
+   */
   setRemote(remote: LinkParameters): void;
-  /** The peer's, with or without `a=`, also before `setRemote`; null after the last. What cannot be used is passed over. */
+  /** Adds a remote candidate, with or without `a=`, even before `setRemote`. Null marks the end. Unusable candidates are ignored. */
   addCandidate(line: string | null): void;
-  /** New credentials in `local`, and candidates anew. Media keeps its path until there is another. */
+  /** Creates new credentials in `local` and emits the candidates again. Media keeps its path until a new one is selected. */
   restart(): void;
-  /** Protects and sends `Links.out` up to `length`, and may spoil it. Nothing happens unless the link is secured. */
+  /** Encrypts and sends the first `length` bytes of `Links.out`, and may overwrite them. Has no effect until the link is secured. */
   sendRtp(length: number): void;
   sendRtcp(length: number): void;
-  /** Packets that the kernel threw away at this link's socket, so far. */
+  /** Total packets that the kernel dropped at this link's sockets. */
   drops(): number;
   close(): void;
 }
 
 export interface LinksInit {
   readonly clock: Clock;
-  /** Of the links alone: they set its sink. Whoever made it closes it. */
+  /** Must be dedicated to the links, which set its sink. Its creator closes it. */
   readonly network: PacketNetwork;
 }
 
 /** All links of a process. */
 export interface Links {
-  /** Where a packet is written, from 0 and 1,400 bytes at most, before it is sent. */
+  /** The buffer in which a packet of up to 1,400 bytes is written, from offset 0, before it is sent. */
   readonly out: Uint8Array;
-  /** Why a library carries all links here, and what that costs; null where none has to. */
+  /** Why all links use node-datachannel and what that costs, or null if they do not. */
   readonly fallback: string | null;
-  /** Rejects, with a `code` as Node's sockets have it, where there is no socket or route; QUILT_NO_LIBRARY where one is needed. */
+  /**
+   * Rejects with a Node-style `code` if there is no socket or route, or with QUILT_NO_LIBRARY if node-datachannel is
+   * needed but missing.
+   */
   open(init: LinkInit): Promise<Link>;
-  /** Why not to trust what was measured since the last call; null: no reason. */
+  /** Returns the reason that measurements since the last call are tainted, or null. */
   takeTaint?(): string | null;
   close(): void;
 }
