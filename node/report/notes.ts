@@ -1,27 +1,27 @@
-// Notes: what happened in a run, one line each for people, and what of it lasted. A note says of what kind it is; one
-// that begins, continues or ends something says so by a key, and the notes of one kind and key together are a band of
-// time: a node's loss from its last word until its load is taken over, an election from silence to the new coordinator.
-// Bands are made here from notes alone, so boards, reports and pages show the same ones.
+// Notes are the events of a run: one human-readable line each, with a kind. A note can begin, continue or end a time
+// span, identified by kind and key; for example, a node loss lasts from the node's last message until its load is taken
+// over. This file derives the spans (bands) from the notes, so that dashboards, reports and pages all show the same
+// ones.
 
 import type { Infer } from './schemas/builders.ts';
 import type { noteKindSchema, spanMarkSchema } from './schemas/notes.ts';
 
 export type NoteKind = Infer<typeof noteKindSchema>;
 
-/** What a note says of something that lasts. */
+/** Relates a note to a time span. */
 export type SpanMark = Infer<typeof spanMarkSchema>;
 
 export interface Note {
   readonly level: 'info' | 'warning' | 'error';
   readonly text: string;
   readonly kind: NoteKind;
-  /** Empty or left out: a moment. */
+  /** Empty or absent for an instantaneous event. */
   readonly spans?: readonly SpanMark[];
 }
 
 export const ALL_KEYS = '*';
 
-/** A note as reports and pages have it: `atMs` from T0. Left out by runs before notes had kinds. */
+/** A note as it appears in reports and pages, with `atMs` relative to T0. Runs of earlier releases have no `kind`. */
 export interface NoteRow {
   readonly atMs: number;
   readonly text: string;
@@ -32,9 +32,9 @@ export interface NoteRow {
 export interface Band {
   readonly kind: NoteKind;
   readonly fromMs: number;
-  /** Null = it lasts. The same as `fromMs`: a moment. */
+  /** Null while the band is still open. Equal to `fromMs` for an instantaneous event. */
   readonly toMs: number | null;
-  /** Of the note that began it, and of the one that ended it where it says more. */
+  /** The text of the note that opened the band, followed by that of the closing note, if any. */
   readonly text: string;
 }
 
@@ -45,7 +45,7 @@ interface OpenBand {
   readonly text: string;
 }
 
-/** Bands and moments of these notes, by when they began. Notes of a kind that nobody asked for are left out. */
+/** Returns the bands and instantaneous events of the given kinds, ordered by start time. */
 export function bandsOf(rows: readonly NoteRow[], kinds: ReadonlySet<NoteKind>): Band[] {
   const bands: Band[] = [];
   const open = new Map<string, OpenBand>();
@@ -58,7 +58,7 @@ export function bandsOf(rows: readonly NoteRow[], kinds: ReadonlySet<NoteKind>):
   return bands.sort((left, right) => left.fromMs - right.fromMs);
 }
 
-/** Ends what is open under this key, or all of the kind. False = nothing was. */
+/** Closes the open band with this key, or all bands of the kind for `ALL_KEYS`. Returns false if none was open. */
 function close(bands: Band[], open: Map<string, OpenBand>, { kind, key }: SpanMark, toMs: number, text: string): boolean {
   const ended = [...open].filter(([, band]) => band.kind === kind && (key === ALL_KEYS || band.key === key));
   for (const [name, band] of ended) {
@@ -75,8 +75,8 @@ function takeMark(bands: Band[], open: Map<string, OpenBand>, mark: SpanMark, { 
   const name = `${kind} ${key}`;
   if (is === 'whole') bands.push({ kind, fromMs: Math.min(momentMs, atMs), toMs: atMs, text });
   else if (is === 'end') {
-    // A first election ends nothing; nor does the end of a handover whose nodes were not lost, which is about something
-    // else.
+    // An end without an open band, such as the first election, is an instantaneous event. It is ignored if the note has
+    // another kind, such as the end of a handover that no node loss caused.
     const isMoment = !close(bands, open, mark, momentMs, text) && kind === ofNote;
     if (isMoment) bands.push({ kind, fromMs: momentMs, toMs: momentMs, text });
   } else if (is === 'begin' || !open.has(name)) {

@@ -1,6 +1,6 @@
-// The ten pairs of publisher and subscriber that fared worst, each by its worst interval. The worst ten of the swarm are
-// among the worst ten of its workers, in whatever order they come, so nobody keeps more than ten. They travel as rows among
-// a window's series, and are taken out before anything keeps a series for each: aggregate, outputs.
+// Tracks the ten WebRTC publisher-subscriber pairs with the lowest score in any interval. The swarm's worst ten are
+// always among its workers' worst ten, so no process keeps more. Pairs are transported as series in a window, and are
+// removed before the aggregate or the outputs would store one series for each.
 
 import type { Infer } from './schemas/builders.ts';
 import type { webrtcPairSchema } from './schemas/summary-sections.ts';
@@ -14,7 +14,7 @@ const PAIR_METRIC = 'webrtc_worst_pair';
 const keyOf = ({ group, subscriber, publisher, media }: PairSummary): string => [group, subscriber, publisher, media].join('\u001f');
 const worstFirst = (left: PairSummary, right: PairSummary): number => left.score - right.score || (keyOf(left) < keyOf(right) ? -1 : 1);
 
-/** Puts `pair` in its place among `worst`, if it has one. */
+/** Inserts `pair` into the ranking `worst` if its score is low enough. */
 export function rankPair(worst: PairSummary[], pair: PairSummary): void {
   const last = worst[PAIRS_MAX - 1];
   if (last !== undefined && worstFirst(pair, last) > 0) return;
@@ -27,7 +27,7 @@ export function rankPair(worst: PairSummary[], pair: PairSummary): void {
 
 export const isPair = ({ metric }: Series): boolean => metric === PAIR_METRIC;
 
-/** The score is a tag: rows with equal tags are added up on their way. */
+/** Encodes a pair as a series. The score is a tag, because the values of series with equal tags are summed in transit. */
 export const seriesOfPair = (pair: PairSummary): Series => ({
   metric: PAIR_METRIC,
   tags: { ...pair, score: String(pair.score) },

@@ -1,7 +1,7 @@
-// The run by vendor and by region: what nodes with the same label delivered, failed and measured, over the whole run.
-// Only metrics that people compare places by are kept (the main latency of each endpoint type, how long joining took,
-// quality and loss of media). Every node is in one place of each label, without the label in "none", so places add up
-// to the run. Memory is bounded: values of a label beyond VALUES_MAX are counted together.
+// Aggregates load, errors and selected metrics by location, that is, by the provider and region labels of the nodes.
+// Only the metrics needed to compare locations are kept: the main latency of each endpoint type, join duration, media
+// quality and packet loss. Nodes without a label count as "none", so the locations add up to the whole run. Label
+// values beyond VALUES_MAX are combined to limit memory.
 
 import type { NodeId } from '../core/messages.ts';
 import { METRIC } from './builtin-metrics.ts';
@@ -16,9 +16,9 @@ export const PLACE_LABELS = ['vendor', 'region'] as const;
 export type PlaceLabel = (typeof PLACE_LABELS)[number];
 
 const VALUES_MAX = 64;
-/** For values beyond that. */
+/** Stands for all label values beyond VALUES_MAX. */
 export const OTHER = 'other';
-/** For nodes without the label. */
+/** Stands for nodes without the label. */
 export const NO_LABEL = 'none';
 
 type MetricFold = { readonly kind: 'trend'; readonly histogram: Histogram } | { readonly kind: 'rate'; pass: number; total: number };
@@ -36,7 +36,7 @@ export interface PlaceFold {
   readonly metrics: Map<string, MetricFold>;
 }
 
-/** By `label value`. */
+/** Keyed by `${label} ${value}`. */
 export type Places = Map<string, PlaceFold>;
 
 export interface PlaceRules {
@@ -45,7 +45,7 @@ export interface PlaceRules {
   readonly selectors?: () => readonly LabelSelector[];
 }
 
-/** What a threshold asks of the nodes with certain labels. */
+/** The selector of a threshold that filters by node labels. */
 export interface LabelSelector {
   readonly selectorText: string;
   readonly nodeLabels: Tags;
@@ -62,7 +62,7 @@ export function labelSelectors(thresholds: readonly Threshold[], types: readonly
   );
 }
 
-/** The main latency of each endpoint type, and how long joining took. */
+/** Returns the main latency metric of each endpoint type, and the join duration. */
 export const latencyMetrics = (types: readonly TypeMetrics[]): string[] => [
   ...new Set([
     ...types.flatMap(({ metrics }) => metrics.find(({ kind, unit }) => kind === 'trend' && unit === 'ms')?.name ?? []),
@@ -70,7 +70,7 @@ export const latencyMetrics = (types: readonly TypeMetrics[]): string[] => [
   ]),
 ];
 
-/** Metrics that places are compared by, of these endpoint types. */
+/** Returns the metrics of these endpoint types that are aggregated by location. */
 export function placeMetrics(types: readonly TypeMetrics[]): string[] {
   const names = new Set(latencyMetrics(types));
   for (const { metrics } of types) {
@@ -79,10 +79,9 @@ export function placeMetrics(types: readonly TypeMetrics[]): string[] {
   return [...names];
 }
 
-/** A latency of the nodes with one value of a label, over the run so far. */
 export type PlaceLatency = Infer<typeof placeLatencySchema>;
 
-/** For boards, while the run goes on. Labels that all nodes share say nothing and are left out. */
+/** Returns the latencies for the live dashboard. Labels with the same value on all nodes are omitted. */
 export function placeLatencies(places: Places, metrics: readonly string[]): PlaceLatency[] {
   return PLACE_LABELS.flatMap((label) => {
     const folds = [...places.values()].filter((fold) => fold.label === label);
@@ -127,7 +126,7 @@ function newFold(kind: Series['data']['kind']): MetricFold | null {
   return kind === 'rate' ? { kind, pass: 0, total: 0 } : null;
 }
 
-/** `counts` says which groups' figures of this window count (P3). */
+/** Adds a window to its node's locations. `counts` selects the groups whose data in this window is valid (P3). */
 export function addToPlaces(
   places: Places,
   rules: PlaceRules,

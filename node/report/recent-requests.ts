@@ -1,16 +1,15 @@
-// The last seconds by request, for live boards. The timeline knows metrics and groups, not requests: a run that keeps
-// each of them for all its seconds would pay for what is looked at once. So a few seconds are kept here, and only from
-// when a board first asks. Bounded: ROWS_MAX requests, whatever the targets and programs invent, and SLOTS seconds each;
-// further ones are counted together.
+// Keeps per-request statistics of the last few seconds for the live dashboard. The timeline has no per-request data,
+// because storing it for a whole run would be expensive. Tracking starts when a dashboard first needs it, and is
+// limited to ROWS_MAX requests of SLOTS seconds each; further requests are combined.
 
 import { mergeEncoded, reset, valueAtPercentile } from './histogram.ts';
 import { addSums, createTally, mergeTally, type RequestRules, type RequestTally, requestCount, requestName } from './request-tally.ts';
 import type { Series } from './stats-types.ts';
 import type { BoardView } from './summary-types.ts';
 
-/** A request takes up to 10 kB a second that is kept. */
+/** Each request takes up to 10 kB per stored second. */
 const ROWS_MAX = 100;
-/** More than a board looks back, and a power of two. */
+/** A power of two that exceeds the number of seconds that the dashboard covers. */
 const SLOTS = 16;
 const SHOWN = 20;
 
@@ -25,18 +24,18 @@ interface RecentRow {
   readonly type: string;
   readonly name: string;
   readonly slots: (Slot | undefined)[];
-  /** Since the board asked: an order that does not change with every second. */
+  /** Samples since tracking began. Sorting by this count keeps the row order stable. */
   seen: number;
 }
 
 export interface RecentRequests {
   readonly rules: RequestRules;
   readonly rows: Map<string, RecentRow>;
-  /** First second of which all is here. */
+  /** The first second with complete data. */
   readonly fromSecond: number;
 }
 
-/** `newestStartMs`: of the newest window that is there already. */
+/** Starts tracking after the newest window received so far, which began at `newestStartMs`. */
 export const followRequests = (rules: RequestRules, newestStartMs: number): RecentRequests => ({
   rules,
   rows: new Map(),
@@ -54,7 +53,7 @@ function rowOf(recent: RecentRequests, type: string, name: string): RecentRow {
   return made;
 }
 
-/** The second's tally; null when the second is too long ago. */
+/** Returns the tally of a second, or null if its slot already holds a later second. */
 function tallyAt(row: RecentRow, second: number): RequestTally | null {
   const found = row.slots[second % SLOTS];
   if (found === undefined) {
@@ -71,7 +70,7 @@ function tallyAt(row: RecentRow, second: number): RequestTally | null {
   return found.tally;
 }
 
-/** Adds a series of a window, when it is of requests. */
+/** Adds a series of a window if it belongs to a request metric. */
 export function addRecent(recent: RecentRequests, startMs: number, { metric, tags, data }: Series): void {
   for (const rule of recent.rules.get(metric) ?? []) {
     const name = requestName(rule, tags);
@@ -88,7 +87,7 @@ export function addRecent(recent: RecentRequests, startMs: number, { metric, tag
 export interface RecentStretch {
   readonly lastSecond: number;
   readonly spanS: number;
-  /** When the load began, mostly within a second; null = not known. */
+  /** Start of the load, usually within a second. Null if unknown. */
   readonly beganS: number | null;
 }
 

@@ -1,8 +1,6 @@
-// What a run has cost so far, as each node counts it for its own machine and tells in its windows: two levels, the
-// dollars since the machine was rented and the dollars an hour at its present pace. Summed over nodes they are the
-// swarm's, on whatever node coordinates, so a limit holds also when the launcher is gone. Nobody's bill is read:
-// vendors' are hours late. Prices come with the machine (bootstrap/prices.ts at launch); a machine without one costs
-// nothing here and is counted as unpriced.
+// Tracks the cost of a run. Each node reports two gauges for its instance: the cost since launch and the current hourly
+// cost. Any coordinator can sum them, so a cost limit holds even if the launcher is gone. Prices are assigned at launch
+// (bootstrap/prices.ts), because provider bills are hours late; an instance without a price counts as free.
 
 import type { Aggregate, GaugeReading } from './aggregate.ts';
 import { METRIC } from './builtin-metrics.ts';
@@ -12,37 +10,34 @@ import { seriesKey } from './series.ts';
 import type { Series } from './stats-types.ts';
 
 export interface MachinePrice {
-  /** Machine and public address together. */
+  /** Price of the instance and its public address. */
   readonly usdPerHour: number;
-  /** Of what leaves the machine, decimal gigabytes. */
+  /** Price of outbound traffic, per decimal gigabyte. */
   readonly usdPerGB: number;
-  /** Wall clock, ms: from when it is paid for. */
+  /** Wall-clock time when billing started. */
   readonly paidSinceWallMs: number;
 }
 
-/** Both figures are sums over all nodes that ever told theirs. */
 export type Spending = Infer<typeof spendingSchema>;
 
-/** AWS and Google bill by the second, and never less than this. */
+/** AWS and Google bill per second, with this minimum. */
 export const BILLED_S_MIN = 60;
 const HOUR_MS = 3_600_000;
-/**
- * From the order to end until the machines are off, beside the endpoints' own leaving and the upload: flush, power off.
- */
+/** Time to flush and power off after the stop command, excluding endpoint teardown and the artifact upload. */
 export const WIND_DOWN_MS = 90_000;
-/** Decimal. Vendors count in GiB under that name, so this is a ceiling, 7 % too high at most. */
+/** A decimal gigabyte. Providers bill by GiB, so estimates are up to 7 % too high. */
 export const GB_BYTES = 1e9;
-/** Readings older than this against the newest are of a node that left or was lost: its machine goes with it. */
+/** A reading this much older than the newest one is from a node that left or was lost, whose instance shuts down too. */
 const STALE_MS = 5000;
 
 export interface Sent {
   readonly bytes: number;
-  /** Bytes in the last `spanMs`. */
+  /** Bytes sent in the last `spanMs`. */
   readonly bytesLately: number;
   readonly spanMs: number;
 }
 
-/** This node's part, for its next window. */
+/** Returns this node's cost gauges for its next window. */
 export function spendingSeries({ usdPerHour, usdPerGB, paidSinceWallMs }: MachinePrice, wallMs: number, sent: Sent): Series[] {
   const paidMs = Math.max(BILLED_S_MIN * 1000, wallMs - paidSinceWallMs);
   const usd = (usdPerHour * paidMs) / HOUR_MS + (usdPerGB * sent.bytes) / GB_BYTES;
@@ -60,7 +55,7 @@ function readings(aggregate: Aggregate, metric: string): readonly GaugeReading[]
   return fold?.kind === 'gauge' ? [...fold.byNode.values()] : [];
 }
 
-/** Null when there is neither a price nor a limit: then nobody wants to read of money. */
+/** Returns the cost of the swarm, or null if there is neither a price nor a limit. */
 export function spendingOf(aggregate: Aggregate, limitUsd: number | null): Spending | null {
   const spent = readings(aggregate, METRIC.cost);
   if (spent.length === 0 && limitUsd === null) return null;
@@ -74,9 +69,6 @@ export const withEnd = (spending: Spending, leftMs: number): Spending => ({
   usdAtEnd: spending.usd + (spending.usdPerHour * leftMs) / HOUR_MS,
 });
 
-/**
- * Whether the run must begin to end now, so that winding down for `windDownMs` at the present pace does not pass the
- * limit.
- */
+/** Returns whether the run must stop now to stay within the cost limit, given a shutdown of `windDownMs` at the current hourly cost. */
 export const mustEndFor = ({ usd, usdPerHour, limitUsd }: Spending, windDownMs: number): boolean =>
   limitUsd !== null && usd + (usdPerHour * windDownMs) / HOUR_MS >= limitUsd;

@@ -1,5 +1,5 @@
-// The run by the second as columns (timeline.json): what charts and `compare` read. Percentiles are of each second's
-// merged histogram.
+// Builds timeline.json, the time series of a run as columns, which charts and `compare` read. Percentiles are computed
+// from the merged histogram of each point.
 
 import type { Aggregate } from './aggregate.ts';
 import { forEachCount, type Histogram, UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
@@ -13,7 +13,7 @@ import { ALL_GROUPS, causeColumns, mergedRate, readTrend, sharedMetrics } from '
 type MetricColumns = TimelineReport['metrics'][number];
 type Points = readonly (Point | undefined)[];
 
-/** Of these rollups together: one metric of one group, or of all. */
+/** Returns the columns of one metric, merged over the given rollups: one group or all groups. */
 function metricColumns(
   points: Points,
   name: Pick<MetricColumns, 'metric' | 'group'>,
@@ -26,7 +26,7 @@ function metricColumns(
   };
   const kind = first(points.find((point) => first(point) !== undefined))?.kind ?? 'counter';
   if (kind === 'trend') {
-    // One histogram at a time: an hour of them takes hundreds of megabytes.
+    // Decode one histogram at a time, because an hour of them takes hundreds of megabytes.
     const figuresOf = (one: Histogram) => {
       const [p50, p95, p99] = [50, 95, 99].map((percentile) => valueAtPercentile(one, percentile));
       return { perS: one.count / stepS, p50, p95, p99, max: one.maxUnits / UNITS_PER_VALUE };
@@ -48,7 +48,7 @@ function metricColumns(
   return { ...name, kind, perS: sums };
 }
 
-/** Of each group, and percentiles and shares of all groups. Counters add up, so nobody needs those of all. */
+/** Builds the columns of each group, and the overall columns of trends and rates. Counters need none, because they can be summed. */
 function* allColumns(
   points: Points,
   rollups: ReadonlySet<string>,
@@ -68,13 +68,13 @@ function* allColumns(
   return { metrics, overall: overall.filter(({ kind }) => kind !== 'counter') };
 }
 
-/** Part of the run, from T0: points that reach beyond `fromMs` and do not reach beyond `untilMs`. */
+/** A time range relative to T0. It selects the points that end after `fromMs` and no later than `untilMs`. */
 export interface Stretch {
   readonly fromMs?: number | undefined;
   readonly untilMs?: number;
 }
 
-/** Points of a stretch, in order. */
+/** Returns the keys of the points in a range, in order. */
 export function keysOf({ timeline }: Aggregate, t0SwarmMs: number, { fromMs, untilMs }: Stretch): number[] {
   const stepMs = timeline.stepS * 1000;
   const from = fromMs ?? Number.NEGATIVE_INFINITY;
@@ -83,25 +83,23 @@ export function keysOf({ timeline }: Aggregate, t0SwarmMs: number, { fromMs, unt
   return [...timeline.points.keys()].filter((key) => endOf(key) > from && endOf(key) <= until).sort((left, right) => left - right);
 }
 
-/** Nodes that are further behind are not waited for. */
+/** Nodes that lag further behind are ignored. */
 const BEHIND_MS_MAX = 5000;
 
-/** From T0: up to there every node's windows are in, so that sums over nodes are sums over all of them. */
+/** Returns the time, relative to T0, up to which the windows of all nodes have arrived, so that sums over nodes are complete. */
 export function completeUntilMs({ nodes, newestStartMs }: Aggregate, t0SwarmMs: number): number {
   const starts = [...nodes.values()].map((node) => node.newestStartMs);
   return Math.min(newestStartMs, ...starts.filter((startMs) => newestStartMs - startMs <= BEHIND_MS_MAX)) - t0SwarmMs;
 }
 
-/** Upper bounds of bands, ms, a third of an octave to two thirds apart; the last band is open. */
+/** Upper limits of the heat map buckets, one third to two thirds of an octave apart. The last bucket has no upper limit. */
 export const HEAT_BOUNDS_MS = [
   1, 2, 3, 5, 8, 12, 20, 30, 50, 80, 120, 200, 300, 500, 800, 1200, 2000, 3000, 5000, 8000, 12_000, 20_000, 30_000,
 ];
 
 export type HeatColumns = Infer<typeof heatMapSchema>;
 
-/**
- * Latencies as counts by band over time, group by group, for these trends in milliseconds. Over all groups they add up.
- */
+/** Returns a heat map per group for each of the given latency trends. */
 export function heatColumns(aggregate: Aggregate, metrics: readonly string[], t0SwarmMs: number, stretch: Stretch = {}): HeatColumns[] {
   const points = keysOf(aggregate, t0SwarmMs, stretch).map((key) => aggregate.timeline.points.get(key));
   return metrics.flatMap((metric) => {
@@ -127,10 +125,10 @@ function bandsOf(histogram: Histogram): number[] {
   return [first, ...bands.slice(first, bands.findLastIndex((count) => count > 0) + 1)];
 }
 
-/** Endpoints of a group that the plan wants active at a moment from T0. */
+/** Returns the planned number of active endpoints of a group at a time relative to T0. */
 export type PlannedAt = (group: string, atMs: number) => number;
 
-/** Every second of which a window came, in order; a metric that was silent in it is null, not zero. */
+/** Returns one point for each step in which a window arrived. A metric without samples in a step is null, not zero. */
 export function timelineReport(...given: Parameters<typeof timelineInSteps>): TimelineReport {
   const steps = timelineInSteps(...given);
   let step = steps.next();
@@ -138,7 +136,7 @@ export function timelineReport(...given: Parameters<typeof timelineInSteps>): Ti
   return step.value;
 }
 
-/** The same with a break after each metric: of a large run it takes seconds. */
+/** Like `timelineReport`, but yields after each metric, because a large run takes seconds. */
 export function* timelineInSteps(
   aggregate: Aggregate,
   t0SwarmMs: number,
@@ -157,7 +155,7 @@ export function* timelineInSteps(
       });
     return {
       group,
-      // Levels are means over the point, so the plan is asked for its middle.
+      // Actual values are means over the step, so the plan is sampled at its midpoint.
       ...(plannedAt === null ? {} : { planned: keys.map((key) => Math.round(plannedAt(group, (key + 0.5) * stepMs - t0SwarmMs))) }),
       owned: column(({ ownedMs }) => Math.round(ownedMs / stepMs)),
       active: column(({ activeMs }) => Math.round(activeMs / stepMs)),

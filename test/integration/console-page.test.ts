@@ -1,6 +1,5 @@
-// The console's page in a real browser, with a swarm that is made up: it renders without a word against its policy, can
-// be used by keyboard and on a phone, shows hostile texts as texts, says at once when the line is lost and comes back
-// by itself, and is light enough. Orders and starts reach the server as the contract has them.
+// Tests the console page in a real browser against a simulated swarm: CSP compliance, keyboard and phone use, escaping
+// of untrusted text, reconnection, bundle size, and the requests that control or start a run.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -74,12 +73,12 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     expect(await page.locator('.loading').count()).toBe(0);
   });
 
-  it('offers the number of nodes that run would start', async () => {
+  it('defaults to the number of nodes that `run` would start', async () => {
     const { page } = await open({}, '#/catapult');
     await expect.poll(() => page.getByLabel('Nodes').inputValue(), { timeout: 30_000 }).toBe('4');
   });
 
-  it('has rate, failures and latency by request first, live and in the report, and nothing where there are none', async () => {
+  it('shows the request table first, live and in the report, and omits it without requests', async () => {
     const { page, demo } = await open({}, '#/live');
     const table = page.getByRole('table', { name: 'Requests' });
     const rows = (): Promise<string[]> => table.getByRole('row').allTextContents();
@@ -89,13 +88,13 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       expect.stringMatching(/^list meetings http[\d.]+.*%.*ms$/),
       'log in http0––',
     ]);
-    expect(await page.getByRole('table').first().getAttribute('aria-label')).toBe('Requests');
+    expect(await page.getByRole('table').first().locator('caption').textContent()).toBe('Requests');
     demo.finish();
     await page.getByText('The run is over').waitFor();
-    expect((await rows()).map((text) => text.replaceAll('\u2009', ' '))).toEqual([
-      'RequestPer secondFailedp95Requestsp50p99Max',
-      expect.stringMatching(/^list meetings http, viewers650015\.6 k \(0\.4 %\).*3\.9 M.*2\.1 s$/),
-      'log in http5000–300 k–––',
+    expect(await rows()).toEqual([
+      'RequestPer secondFailedp95Countp50p99Max',
+      expect.stringMatching(/^list meetings http, viewers6,50015,600 \(0\.40 %\).*3,900,000.*2\.10 s$/),
+      'log in http5000 (0 %)–300,000–––',
     ]);
     await page.getByText('holds 3 more names').waitFor();
     const { requests: _, ...without } = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
@@ -103,7 +102,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await expect.poll(() => table.count()).toBe(0);
   });
 
-  it('tells what lasted: bands with a legend and a table, and heat maps of one group or of all', async () => {
+  it('shows annotations with a legend and a table, and heat maps of one group or all groups', async () => {
     const { page } = await open({ hours: 0.1 }, '#/live');
     await page.getByRole('list', { name: 'Marks over the charts' }).getByText('Loss').waitFor();
     const names = await page.getByRole('list', { name: 'Marks over the charts' }).getByRole('listitem').allTextContents();
@@ -111,11 +110,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.getByText('Table of annotations').click();
     const loss = page.locator('.marks').getByRole('row', { name: /^Loss/ });
     await loss.waitFor();
-    expect((await loss.getByRole('cell').allTextContents()).slice(0, 3).map((text) => text.replaceAll('\u2009', ' '))).toEqual([
-      '2:51',
-      '3:04',
-      '12.1 s',
-    ]);
+    expect((await loss.getByRole('cell').allTextContents()).slice(0, 3)).toEqual(['02:52', '03:04', '12.1 s']);
     const group = page.locator('.charts .choice select').first();
     await group.selectOption('panels');
     await page.getByText('panels; stronger = more').waitFor();
@@ -124,7 +119,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.getByText('moved in the last minute').waitFor();
   });
 
-  it('is used by keyboard: tabs by arrows, charts by arrows, the table by its headers', async () => {
+  it('supports the keyboard for tabs, charts and table sorting', async () => {
     const { page } = await open({}, '#/live');
     await page.getByRole('timer').waitFor();
     await page.getByRole('tab', { name: 'Scoreboard' }).focus();
@@ -158,7 +153,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     expect(await overflow(page)).toBe(0);
   });
 
-  it('shows hostile names and texts as texts', async () => {
+  it('renders untrusted names and messages as plain text', async () => {
     const { page } = await open({ hostile: HOSTILE }, '#/live');
     await page.getByRole('timer').waitFor();
     await page.locator('.events li').first().waitFor();
@@ -173,7 +168,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     expect(await page.title()).toContain('quilt-swarm');
   });
 
-  it('says at once that the line is lost, comes back by itself, and keeps what it knew', async () => {
+  it('reports a lost connection immediately, keeps its data and reconnects automatically', async () => {
     const { page, demo } = await open({}, '#/live');
     await page.getByRole('timer').waitFor();
     await page.evaluate('window.isSame = true');
@@ -188,7 +183,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     expect(await page.evaluate('window.isSame')).toBe(true);
   });
 
-  it('asks before it stops, gives the order, and shows its command and then the report', async () => {
+  it('confirms a stop, sends the command, and shows the command line and then the report', async () => {
     const { page, demo } = await open({}, '#/live');
     await page.getByRole('button', { name: '+10 %' }).click();
     await page.getByText("quilt-swarm scale '*' 1.1").waitFor();
@@ -204,7 +199,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.getByRole('heading', { name: 'Load delivered' }).waitFor();
   });
 
-  it('asks before it breaks, takes no labels that it cannot read, and heals at once', async () => {
+  it('confirms a fault injection, rejects invalid labels, and heals without confirmation', async () => {
     const { demo, page } = await open({}, '#/live');
     const button = (name: string) => page.getByRole('button', { name, exact: true });
     await button('Break dependency').click();
@@ -227,7 +222,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       ]);
   });
 
-  it('asks for the list of runs again when one is over, and shows the charts of each', async () => {
+  it('reloads the run list when a run ends, and shows the charts of each run', async () => {
     const { page, demo } = await open({}, '#/runs');
     await page
       .getByRole('link', { name: /rush-hour/ })
@@ -242,7 +237,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.locator('.report .chart canvas').first().waitFor();
     const chart = page.locator('.chart', { hasText: 'Endpoints' }).first();
     await chart.locator('summary').click();
-    // The watched run goes on for three minutes, this one went on for ten.
+    // The live run has lasted three minutes; the stored run lasted ten.
     await expect.poll(() => chart.locator('tbody').textContent()).toMatch(/9:\d\d/);
     await page.getByRole('tab', { name: 'Scoreboard' }).click();
     await chart.locator('summary').click();
@@ -250,7 +245,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     expect(await chart.locator('tbody').textContent()).not.toMatch(/9:\d\d/);
   });
 
-  it('says of which moment it tells when the swarm is away, whether its run is over, and where the report is', async () => {
+  it('shows when an unreachable swarm last responded, whether its run has ended, and where the report is', async () => {
     const { page, demo } = await open({ mode: 'watch' }, '#/live');
     await page.getByRole('timer').waitFor();
     const heardWallMs = 1_700_000_000_000;
@@ -262,7 +257,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       .filter({ hasText: `does not answer since ${then}` })
       .getByText('nobody answers')
       .waitFor();
-    expect(await page.getByRole('region', { name: 'Steer the run' }).count(), 'it may come back').toBe(1);
+    expect(await page.getByRole('region', { name: 'Steer the run' }).count(), 'the swarm may become reachable again').toBe(1);
     demo.tell({ ...away, isOver: true });
     await page
       .getByRole('alert')
@@ -280,7 +275,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     expect(await page.getByRole('alert').count(), 'nothing is wrong').toBe(0);
   });
 
-  it('offers neither Catapult nor orders to who only watches', async () => {
+  it('hides Catapult and the run controls in a read-only session', async () => {
     const { page } = await open({ mode: 'watch', canSteer: false }, '#/live');
     await page.getByText('read-only access').waitFor();
     await page.getByRole('timer').waitFor();
@@ -290,7 +285,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.getByText('This link only reads').waitFor();
   });
 
-  it('starts what is written: saves first, then shows the run', async () => {
+  it('saves an edited scenario before it starts the run, then shows the run', async () => {
     const { page, demo } = await open({}, '#/catapult/spike.yaml');
     await page.getByRole('heading', { name: 'Plan' }).waitFor();
     await page.getByLabel('callers').fill('7');
@@ -313,7 +308,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.getByRole('timer').waitFor();
   });
 
-  it('writes over nothing that somebody else wrote, and leaves the choice', async () => {
+  it('detects a concurrent edit and offers to reload or overwrite', async () => {
     const { page } = await open({}, '#/catapult/spike.yaml');
     await page.getByRole('heading', { name: 'Plan' }).waitFor();
     let theirs = '"theirs"';
@@ -339,16 +334,16 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.getByRole('button', { name: 'Save', exact: true }).click();
     await page.getByRole('button', { name: 'Write over it' }).click();
     await page.getByText('Written to').waitFor();
-    expect(kit.complaints(), 'of the two refusals').toHaveLength(2);
+    expect(kit.complaints(), 'one for each rejected request').toHaveLength(2);
   });
 
-  it('keeps the numbers of lines apart from lines that are scrolled sideways', async () => {
+  it('gives the line numbers an opaque background for horizontal scrolling', async () => {
     const { page } = await open({}, '#/catapult');
     const behind = page.locator('.cm-gutters').evaluate((gutters) => getComputedStyle(gutters).backgroundColor);
     expect(await behind).toMatch(/^rgb\(/);
   });
 
-  it('says of a run that is over what its report says: what is not met, what to do, and nothing of who measured nothing', async () => {
+  it('shows failed thresholds and hints for a finished run, and no values for nodes without measurements', async () => {
     const { page, demo } = await open({}, '#/live');
     await page.getByRole('timer').waitFor();
     const summary = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 1);
@@ -373,7 +368,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     expect(await page.getByRole('row', { name: /^n / }).first().textContent()).not.toMatch(/0 B|cores/);
   });
 
-  it('plans what is written, shows problems at their line, and offers words of the schema', async () => {
+  it('plans the edited scenario, marks problems at their line, and completes keys from the schema', async () => {
     const { page } = await open({}, '#/catapult');
     await page.getByRole('heading', { name: 'Plan' }).waitFor();
     const content = page.locator('.cm-content');
@@ -387,7 +382,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.locator('.cm-tooltip-autocomplete').getByText('thresholds').waitFor();
   });
 
-  it('is light: all of it, with the editor, and the editor apart', () => {
+  it('stays within the size limit and bundles the editor separately', () => {
     const files = readdirSync(kit.folder, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
     const weights = new Map(files.map(({ name, parentPath }) => [name, gzipSync(readFileSync(join(parentPath, name))).length]));
     expect([...weights.values()].reduce((sum, bytes) => sum + bytes, 0)).toBeLessThan(WEIGHT_BYTES_MAX);

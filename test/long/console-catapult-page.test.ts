@@ -23,17 +23,17 @@ async function open(
   return { demo, page };
 }
 
-/** What the next POST to this place carries. */
+/** Runs `press` and returns the body of the resulting POST request to `path`. */
 const posted = async (page: Page, path: string, press: () => Promise<void>): Promise<unknown> => {
   const isIt = (request: Request): boolean => request.method() === 'POST' && request.url().endsWith(`/api/v1/${path}`);
   const [request] = await Promise.all([page.waitForRequest(isIt), press()]);
   return request.postDataJSON();
 };
 
-describe.skipIf(need.isMissing)(need.title('starting and steering on the page'), () => {
+describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the page'), () => {
   usePageKit((made) => (kit = made));
 
-  it('scales one group, to any factor, and resumes it after a reload to what it was', async () => {
+  it('scales a group to any factor, and resumes it to that factor after a reload', async () => {
     const { page, demo } = await open({}, '#/live');
     const group = page.getByLabel('Load of');
     const press = (name: string): Promise<void> => page.getByRole('button', { name, exact: true }).click();
@@ -60,7 +60,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     ]);
   });
 
-  it('pauses all groups at once, and resumes each to its own', async () => {
+  it('pauses all groups, and resumes each to its previous factor', async () => {
     const { page, demo } = await open({}, '#/live');
     await page.getByLabel('Load of').selectOption('viewers');
     await page.getByRole('button', { name: '+10 %' }).click();
@@ -81,14 +81,14 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     ]);
   });
 
-  it('gives no order to a run that took the place of the one that was meant, says so, and leads back', async () => {
+  it('cancels a confirmation when another run replaces the watched one, and offers to switch back', async () => {
     const { page, demo } = await open({}, '#/live');
     await page.getByRole('button', { name: 'Stop now…' }).click();
     await page.getByRole('dialog').waitFor();
     const state = { ...createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).state(30, 0, 1), runId: 'another' };
     demo.tell({ type: 'state', state });
     await page.getByRole('alert').getByText('Another run is shown now').waitFor();
-    expect(await page.getByRole('dialog').count(), 'the question was about the other').toBe(0);
+    expect(await page.getByRole('dialog').count(), 'the dialog referred to the previous run').toBe(0);
     const started = {
       command: 'quilt-swarm run',
       verb: 'run',
@@ -106,7 +106,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     expect(await posted(page, 'watch', () => page.getByRole('button', { name: 'Show it' }).click())).toEqual({ run: 'own' });
   });
 
-  it('lets one answer whether to stop it, whatever comes of it meanwhile', async () => {
+  it('keeps the stop dialog open while the run starts', async () => {
     const { page, demo } = await open({}, '#/live');
     await page.getByRole('timer').waitFor();
     const started = {
@@ -127,7 +127,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     await expect.poll(() => demo.orders).toEqual([{ order: 'interrupt' }]);
   });
 
-  it('asks before machines are rented, with what they cost by vendor, and sends what was seen', async () => {
+  it('confirms a launch with the cost by provider, and sends the accepted cost', async () => {
     const { page } = await open({}, '#/catapult/spike.yaml');
     await page.getByRole('button', { name: 'Clouds' }).click();
     const rows = page.locator('.placement');
@@ -152,7 +152,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     const dialog = page.getByRole('dialog');
     await dialog.getByText('quilt-swarm launch scenario.yaml --on local:here:c2=1 --on aws:eu-central-1:c7i.large=4@spot+ --yes').waitFor();
     await page.keyboard.press('Escape');
-    expect(await dialog.count(), 'Escape says no').toBe(0);
+    expect(await dialog.count(), 'Escape cancels').toBe(0);
     await launch.click();
     expect(await posted(page, 'runs', () => dialog.getByRole('button', { name: 'Launch', exact: true }).click())).toEqual({
       path: 'spike.yaml',
@@ -171,7 +171,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     await page.getByRole('timer').waitFor();
   });
 
-  it('lets the cheapest machines of some places be chosen', async () => {
+  it('selects the cheapest instances in the given regions', async () => {
     const { page } = await open({}, '#/catapult/spike.yaml');
     await page.getByLabel('Duration').fill('10');
     await page.getByRole('button', { name: 'Cheapest mix' }).click();
@@ -186,7 +186,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     });
   });
 
-  it('takes a file that is dropped, onto the editor too, a command that is pasted, and keeps what was written meanwhile', async () => {
+  it('imports a dropped file and a pasted command, and keeps unsaved edits', async () => {
     const { page } = await open({ hostile: HOSTILE }, '#/catapult/bridge.yaml');
     await page.locator('.cm-content').click();
     await page.keyboard.type('# mine');
@@ -199,7 +199,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     const dropped = await posted(page, 'files', () => page.locator('.cm-content').dispatchEvent('drop', { dataTransfer }));
     expect(dropped).toEqual({ name: 'visit.har', base64: 'e30=' });
     await page.getByRole('region', { name: 'Added files' }).getByText('The password was left out').waitFor();
-    expect(await page.locator('#app img').count(), 'its notes are text').toBe(0);
+    expect(await page.locator('#app img').count(), 'the notes are rendered as text').toBe(0);
     await page.getByRole('heading', { name: 'spike.yaml' }).waitFor();
 
     await page.getByRole('button', { name: 'New', exact: true }).click();
@@ -215,11 +215,11 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     await page.locator('.cm-content').getByText('# mine').waitFor();
   });
 
-  it('runs a past run again, and opens it to be changed first', async () => {
+  it('repeats a stored run, or opens it for editing first', async () => {
     const { page } = await open({ hostile: HOSTILE }, '#/runs');
     const dialog = page.getByRole('dialog');
     const again = (id: string) => page.getByRole('button', { name: `Run ${id} again` });
-    expect(await again('2026-11-23T08-00-00-rush-hour').count(), 'one that kept nothing').toBe(0);
+    expect(await again('2026-11-23T08-00-00-rush-hour').count(), 'a run without a start record').toBe(0);
     await again('2026-11-26T08-00-00-rush-hour').click();
     await dialog.getByText('spike.yaml is not what it was then').waitFor();
     await dialog.getByText('quilt-swarm run rush-hour.yaml -n 3 -e callers=900', { exact: true }).waitFor();
@@ -239,7 +239,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     await again(LAUNCHED).click();
     await dialog.getByRole('button', { name: 'Open in Catapult' }).click();
     await page.getByText('--tag').waitFor();
-    expect(await page.locator('#app img').count(), 'its words are text').toBe(0);
+    expect(await page.locator('#app img').count(), 'the arguments are rendered as text').toBe(0);
     const rows = page.locator('.placement');
     await expect.poll(() => rows.count()).toBe(2);
     expect(await rows.nth(1).getByLabel('Machine type').inputValue()).toBe('e2-standard-4');
@@ -248,7 +248,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     await expect.poll(() => rows.count(), { timeout: 10_000 }).toBe(2);
   });
 
-  it('makes a link that only reads for who may, with the command that does', async () => {
+  it('lets operators create a read-only link, and shows the equivalent command', async () => {
     const { page, demo } = await open({}, '#/runs');
     const button = page.getByRole('button', { name: 'Share, read only' });
     await button.click();
@@ -261,7 +261,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     expect(await reader.getByRole('button', { name: 'Share, read only' }).count()).toBe(0);
   });
 
-  it.each(['launching', 'failed'] as const)('tells in its own words what a launch does: %s', async (started) => {
+  it.each(['launching', 'failed'] as const)('shows the output of a launch: %s', async (started) => {
     const { page } = await open({ started, hostile: HOSTILE }, '#/live');
     const card = page.getByRole('region', { name: 'Launch' });
     await card.getByText(started === 'failed' ? 'ended without a run, exit 113' : 'at work').waitFor();
@@ -277,7 +277,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     ['#/runs', `Run ${LAUNCHED} again`],
     ['#/runs', 'Share, read only'],
     ['#/live', 'Drain and stop…'],
-  ])('fits a phone, with what is asked there: %s, %s', async (hash, name) => {
+  ])('fits a phone with a dialog open: %s, %s', async (hash, name) => {
     const { page } = await open({ hostile: 'x'.repeat(300), started: 'launching' }, hash, { width: 360, height: 740 });
     await page.getByRole('button', { name }).click();
     await page.getByRole('dialog').locator('.command').waitFor();
@@ -286,7 +286,7 @@ describe.skipIf(need.isMissing)(need.title('starting and steering on the page'),
     expect([(box?.x ?? -1) >= 0, (box?.x ?? 0) + (box?.width ?? 1e9) <= 360]).toEqual([true, true]);
   });
 
-  it('fits a phone, with machines of two clouds', async () => {
+  it('fits a phone with instances of two providers', async () => {
     const { page } = await open({ hostile: 'x'.repeat(300) }, `#/catapult/spike.yaml/again/${LAUNCHED}`, { width: 360, height: 740 });
     await page.locator('.placement').nth(1).waitFor();
     await page.locator('#plan').getByRole('table', { name: 'Cost by vendor' }).waitFor();

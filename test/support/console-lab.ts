@@ -1,5 +1,5 @@
-// The console's server without a swarm or a page, and mostly without a folder, asked without a network: for tests of the API's rules.
-// Watches nothing, and takes stop orders only.
+// Creates a console server without a swarm or a page for API tests, which inject requests without a network. It accepts
+// only the stop command.
 
 import { join } from 'node:path';
 import { fail, ok } from '../../node/base/errors.ts';
@@ -13,7 +13,7 @@ export async function closeConsoles(): Promise<void> {
   for (const console_ of opened.splice(0)) await console_.close();
 }
 
-/** What all consoles of the lab take for the time. */
+/** The fake wall clock of all test consoles. */
 export const now = { ms: 1_000_000 };
 
 async function openConsole(catapult: Catapult | null): Promise<{ console_: ConsoleServer; sessions: Sessions }> {
@@ -51,11 +51,14 @@ export interface Told {
 export interface Given {
   readonly headers?: Record<string, string>;
   readonly body?: unknown;
-  /** As it is. */
+  /** A raw request body. */
   readonly text?: string;
 }
 
-/** A console of nothing, or of the folder of `catapult`, and who holds a token of this role. Every answer is held to the description. */
+/**
+ * Returns a console, optionally backed by `catapult`, and a client with a token of the given role. Every response is
+ * validated against the OpenAPI document.
+ */
 export async function consoleLab(role: Role = 'operator', catapult: Catapult | null = null) {
   const { console_, sessions } = await openConsole(catapult);
   const token = sessions.token(role);

@@ -1,7 +1,6 @@
-// The console's page in Chromium for tests: as it is built for all of them, served with the made-up swarm of
-// test/support/console-demo/server.ts, and everything that the browser complains about, its policy above all, is kept.
-// What a test opens is closed after it. The list of views stands here, so that a test of all views is one of new ones
-// too.
+// Opens the console page in Chromium against the demo server (console-demo/server.ts) and records browser errors,
+// including CSP violations. Pages and servers are closed after each test. Add every new view to `views`, so that the
+// tests of all views cover it.
 
 import { join } from 'node:path';
 import type { BrowserContextOptions, Page } from 'playwright-core';
@@ -13,12 +12,12 @@ import { letOthersGoFirst } from './courtesy.ts';
 import { BUILD_MS_MAX, sharedBuild } from './shared-build.ts';
 
 export interface PageKit {
-  /** Where the page was built. */
+  /** Folder of the built page. */
   readonly folder: string;
   open(init?: DemoServerInit, look?: BrowserContextOptions): Promise<{ demo: DemoServer; page: Page }>;
-  /** What the browser complained about since it was last asked. */
+  /** Returns and clears the browser errors recorded so far. */
   complaints(): string[];
-  /** Closes what was opened, not the browser. */
+  /** Closes all pages and demo servers, but not the browser. */
   tidy(): Promise<void>;
   close(): Promise<void>;
 }
@@ -26,16 +25,16 @@ export interface PageKit {
 export interface View {
   readonly name: string;
   readonly hash: string;
-  /** Shown when the view is complete. */
+  /** Selector of the element that appears when the view is complete. */
   readonly last: string;
-  /** What a person does to get there. */
+  /** User actions that lead to the view. */
   readonly reach?: (page: Page, demo: DemoServer) => Promise<void>;
 }
 
 export const DESKTOP = { width: 1280, height: 900 } as const;
 export const PHONE = { width: 360, height: 740 } as const;
 
-/** Started by somebody else, while the console's own run goes on. */
+/** A run that another process started while the console's own run is in progress. */
 const besideOwn: StartedView = {
   command: 'quilt-swarm run spike.yaml -n 2',
   verb: 'run',
@@ -51,7 +50,7 @@ const besideOwn: StartedView = {
 export const views: readonly View[] = [
   { name: 'Scoreboard', hash: '#/live', last: '.events li' },
   {
-    name: 'Scoreboard, tables behind the charts open',
+    name: 'Scoreboard, chart data tables open',
     hash: '#/live',
     last: '.chart table tbody tr',
     reach: (page) => page.evaluate('for (const behind of document.querySelectorAll("details.table-behind")) behind.open = true'),
@@ -63,13 +62,13 @@ export const views: readonly View[] = [
     reach: (page) => page.getByRole('button', { name: 'node-2', exact: true }).click(),
   },
   {
-    name: 'Scoreboard, question before a stop',
+    name: 'Scoreboard, stop confirmation',
     hash: '#/live',
     last: 'dialog[open]',
     reach: (page) => page.getByRole('button', { name: 'Drain and stop…' }).click(),
   },
   {
-    name: 'Scoreboard, line lost',
+    name: 'Scoreboard, connection lost',
     hash: '#/live',
     last: '.banner',
     reach: async (_page, demo) => demo.cut(),
@@ -92,7 +91,7 @@ export const views: readonly View[] = [
     },
   },
   {
-    name: 'Catapult, a new scenario with mistakes',
+    name: 'Catapult, a new scenario with invalid fields',
     hash: '#/catapult/new',
     last: '.new-scenario [aria-invalid=true]',
     async reach(page) {
@@ -113,7 +112,7 @@ export const views: readonly View[] = [
   { name: 'Report', hash: '#/runs/2026-11-27T08-00-00-rush-hour', last: '#run-files' },
   { name: 'Comparison', hash: '#/runs/a/b', last: '.compared' },
   {
-    name: 'Scoreboard, another run beside it',
+    name: 'Scoreboard, a second run in progress',
     hash: '#/live',
     last: '.other-run button',
     reach: async (_page, demo) => demo.tell({ type: 'started', started: besideOwn }),
@@ -129,10 +128,10 @@ export const views: readonly View[] = [
   },
 ];
 
-/** There is no plan yet. */
+/** The only Catapult view without a plan. */
 const NEW = '#/catapult/new';
 
-/** To a view, loaded anew, so that nothing is left of the view before. */
+/** Navigates to a view with a full page load, so that no state of the previous view remains. */
 export async function goToView(page: Page, demo: DemoServer, { hash, last, reach }: View): Promise<void> {
   demo.accept();
   await page.goto('about:blank');
@@ -143,10 +142,7 @@ export async function goToView(page: Page, demo: DemoServer, { hash, last, reach
   await page.locator(last).first().waitFor();
 }
 
-/**
- * The hooks of a `describe` whose tests share a kit: it is there before the first of them, and no test leaves a
- * complaint of the browser behind.
- */
+/** Registers the hooks for a `describe` block whose tests share a browser. A test fails if it leaves a browser error unchecked. */
 export function usePageKit(take: (kit: PageKit) => void): void {
   let kit: PageKit | undefined;
   letOthersGoFirst();
@@ -161,7 +157,7 @@ export function usePageKit(take: (kit: PageKit) => void): void {
   afterAll(() => kit?.close());
 }
 
-/** How much wider the page is than its window. */
+/** Returns the horizontal overflow of the page, in pixels. */
 export const overflow = (page: Page): Promise<number> =>
   page.evaluate('document.documentElement.scrollWidth - document.documentElement.clientWidth');
 
@@ -176,7 +172,7 @@ async function createPageKit(): Promise<PageKit> {
       const demo = await startDemo({ nodes: 12, hours: 0.05, pageFolder, ...init });
       demos.push(demo);
       const page = await browser.newPage({ viewport: DESKTOP, reducedMotion: 'reduce', ...look });
-      // Browsers let all other tests go first.
+      // Browser tests run at low priority, so they need a long timeout.
       page.setDefaultTimeout(90_000);
       page.on('console', (message) => {
         if (message.type() === 'error' && !message.text().includes('WebSocket')) complained.push(message.text());

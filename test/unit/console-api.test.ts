@@ -1,5 +1,5 @@
-// The console's API as a table: what is described is what is there, the description is OpenAPI and keeps version 1,
-// examples are what they are examples of, the page for people has every row, and schemas are what the types are.
+// Tests that the OpenAPI document matches the registered routes, is valid and stays compatible with version 1, that its
+// examples are valid, and that the API manual lists every route and error status.
 
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -26,7 +26,7 @@ const described = describeApi(API, '0.0.1') as {
   components: { schemas: Record<string, Json> };
 } & Json;
 
-describe('the description', () => {
+describe('the OpenAPI document', () => {
   it('has every route that is registered, and no other', async () => {
     const { app } = await consoleLab();
     const tree = app.printRoutes({ commonPrefix: false }).split('\n');
@@ -56,13 +56,13 @@ describe('the description', () => {
     expect((await new Validator().validate(broken)).valid, 'the check can fail').toBe(false);
   });
 
-  it('refers to nothing that is not in it, and holds nothing that nobody refers to', () => {
+  it('has no dangling references and no unused schemas', () => {
     const used = [...JSON.stringify(described).matchAll(/"\$ref":"([^"]+)"/g)].map(([, to]) => to);
     const there = Object.keys(described.components.schemas).map((id) => `#/components/schemas/${id}`);
     expect(new Set(used)).toEqual(new Set(there));
   });
 
-  it('gives the meaning of every field', () => {
+  it('describes every field', () => {
     const dumb: string[] = [];
     const look = (at: string, schema: unknown): void => {
       if (typeof schema !== 'object' || schema === null) return;
@@ -76,13 +76,13 @@ describe('the description', () => {
     expect(dumb).toEqual([]);
   });
 
-  it('is open for fields to come in answers, and not in requests', () => {
+  it('allows additional fields in responses, but not in requests', () => {
     const { SessionView, StartRequest } = described.components.schemas;
     expect([SessionView?.additionalProperties, StartRequest?.additionalProperties]).toEqual([undefined, false]);
     expect(StartRequest?.required).toEqual(['path']);
   });
 
-  it('has examples that are what they are examples of', () => {
+  it('has examples that match their schemas', () => {
     const schemas = [...API.flatMap(({ body, answers }) => [body, answers])].filter((schema) => schema !== undefined);
     const examples = schemas.flatMap((schema) =>
       ((schema.meta()?.examples ?? []) as unknown[]).map((example) => [schema, example] as const),
@@ -93,7 +93,7 @@ describe('the description', () => {
     expect(examples.length).toBeGreaterThan(8);
   });
 
-  it('keeps version 1: what was there stays', async () => {
+  it('stays compatible with version 1', async () => {
     const refOf = (holder: unknown): string => /"\$ref":"#\/components\/schemas\/(\w+)"/.exec(JSON.stringify(holder ?? null))?.[1] ?? '-';
     const lines = Object.entries(described.paths).flatMap(([path, methods]) =>
       Object.entries(methods).map(([method, { security, parameters = [], requestBody, responses }]) => {
@@ -119,7 +119,7 @@ describe('the description', () => {
   });
 });
 
-describe('the page for people who write scripts', () => {
+describe('the API manual', () => {
   const tables = markedTables(readFileSync(fileURLToPath(new URL('../../docs/console-api.md', import.meta.url)), 'utf8'));
 
   it('lists every route', () => {
@@ -127,13 +127,13 @@ describe('the page for people who write scripts', () => {
     expect(rows).toEqual(API.map(({ method, path, role, summary }) => [`\`${method.toUpperCase()} ${path}\``, role, summary]));
   });
 
-  it('lists every status of a refusal', () => {
+  it('lists every error status', () => {
     const rows = tables.find(({ marker }) => marker === 'refusals')?.rows;
     expect(rows).toEqual(Object.entries(REFUSED));
   });
 });
 
-it('the check of answers can fail', () => {
+it('response validation detects mismatches', () => {
   const more = { canShare: true, watchesBecause: null };
   const answer = { protocol: 1, version: '1', mode: 'watch', swarmId: null, canSteer: true, canStart: false, ...more };
   const check =
@@ -141,14 +141,14 @@ it('the check of answers can fail', () => {
     () =>
       expectAsDescribed('GET', '/api/v1/session', status, JSON.stringify(told));
   expect(check(answer)).not.toThrow();
-  expect(check({ ...answer, isNew: true }), 'a field that no schema has').toThrow('isNew');
-  expect(check({ ...answer, swarmId: undefined }), 'one that is missing').toThrow('swarmId');
-  expect(check({ message: 'no' }, 401), 'a refusal of another shape').toThrow('code');
+  expect(check({ ...answer, isNew: true }), 'an unknown field').toThrow('isNew');
+  expect(check({ ...answer, swarmId: undefined }), 'a missing field').toThrow('swarmId');
+  expect(check({ message: 'no' }, 401), 'a malformed error response').toThrow('code');
   expect(check({ code: 'QUILT_X', message: '', hint: null, line: null, column: null, key: null, more: 0 }, 409)).toThrow('has no 409');
 });
 
-describe('the demo that the page is tested with', () => {
-  it('answers what a console answers', async () => {
+describe('the demo server', () => {
+  it('returns responses that match the API schemas', async () => {
     const demo = await startDemo({ nodes: 5, hours: 0.05 });
     try {
       for (const path of [
@@ -182,7 +182,7 @@ describe('schemas', () => {
   }
   const x = z.number();
 
-  it('do not compile when they differ from the type that they are of', () => {
+  it('do not compile if they differ from their declared type', () => {
     const note = z.string().optional();
     schemaOf<Point>()('TestSame', 'the same', z.strictObject({ x, note }));
     // @ts-expect-error a field that may be left out is missing

@@ -1,6 +1,6 @@
-// console-page: the console's page in Chromium with a made-up feed of 700 nodes, ten groups and three hours. The figure
-// is frames a second while the charts are dragged to and fro, against an empty page whose frames are counted in the
-// same way; weight, first paint, first data and memory are printed beside it, with what they are to reach.
+// Benchmarks the console page in Chromium with a simulated run of 700 nodes, ten groups and three hours. The result is
+// the frame rate while panning the charts, with an empty page as the baseline. Bundle size, first paint, first data and
+// memory are printed with their targets.
 
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -17,7 +17,7 @@ import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { buildPage } from '../build-page.ts';
 
 export const about =
-  'frames a second of the page while panning, 700 nodes, 10 groups and 3 hours, against an empty page; weight, first paint, first data, memory';
+  'frame rate of the console page while panning (700 nodes, 10 groups, 3 hours) against an empty page; bundle size, first paint, first data, memory';
 
 const NODES = 700;
 const HOURS = 3;
@@ -25,7 +25,7 @@ const GROUPS = 10;
 const REACH_FPS = 50;
 const VIEW = { width: 1400, height: 1000 } as const;
 
-/** Counts frames in the page until it is told to stop. */
+/** A script that counts frames until `isOver` is set. */
 const COUNT = `window.counted = { frames: 0, worstMs: 0, fromMs: performance.now(), lastMs: performance.now() };
 (function next(nowMs) {
   if (nowMs !== undefined) { const c = window.counted; c.frames += 1; c.worstMs = Math.max(c.worstMs, nowMs - c.lastMs); c.lastMs = nowMs; }
@@ -45,7 +45,7 @@ async function framesWhile(page: Page, act: () => Promise<void>): Promise<Frames
   );
 }
 
-/** Drags over the first chart, or over where it would be. */
+/** Drags across the first chart, or across the same area of an empty page. */
 async function drag(page: Page, seconds: number): Promise<void> {
   const box = (await page.locator('.u-over').count()) > 0 ? await page.locator('.u-over').first().boundingBox() : null;
   const { x, y, width, height } = box ?? { x: 100, y: 400, width: 500, height: 200 };
@@ -63,7 +63,7 @@ interface Process {
   readonly command: string;
 }
 
-/** All that can be read now; they come and go. */
+/** Lists the processes, skipping those that exit while they are read. */
 function processes(): Process[] {
   return readdirSync('/proc').flatMap((name) => {
     try {
@@ -83,9 +83,7 @@ function privateMb(pid: number): number {
   return sizes.reduce((sum, kb) => sum + kb, 0) / 1024;
 }
 
-/**
- * Private memory of the largest renderer below the browser with this profile, MB: what would be free without the tab.
- */
+/** Returns the private memory, in MB, of the largest renderer process of the browser with this profile. */
 function rendererMb(profile: string): number {
   const all = processes();
   const isBelow = (pid: number): boolean => {
@@ -139,7 +137,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     await page.waitForTimeout(2000);
     const { perS, worstMs } = await framesWhile(page, () => drag(page, seconds));
     const { all, first } = weigh(pageFolder);
-    out(`weight ${(all / 1000).toFixed(0)} kB gzip, ${(first / 1000).toFixed(0)} kB of it before somebody edits (under 300)`);
+    out(`bundle size ${(all / 1000).toFixed(0)} kB gzip, ${(first / 1000).toFixed(0)} kB without the editor (under 300)`);
     out(`first paint ${paintMs.toFixed(0)} ms (under 1000), first data ${dataMs.toFixed(0)} ms (under 2000)`);
     out(`memory of the tab ${rendererMb(profile).toFixed(0)} MB private (under 200)`);
     out(`worst frame while panning ${worstMs.toFixed(0)} ms`);

@@ -27,7 +27,7 @@ const DEMO_LAUNCH =
 const credentials = (message: string, hint: string) => ({ code: 'QUILT_CREDENTIALS', message, hint, line: null, column: null, key: null });
 
 const clouds = (hostile: string): readonly CloudRow[] => [
-  { name: 'local', summary: 'process groups on this computer, to try a launch for nothing', hasSpot: false, regions: [], problem: null },
+  { name: 'local', summary: 'process groups on this computer, for trying a launch at no cost', hasSpot: false, regions: [], problem: null },
   {
     name: 'aws',
     summary: 'Amazon EC2',
@@ -120,7 +120,7 @@ const runs = (nowWallMs: number, hostile: string): RunRow[] =>
     reason: verdict === 'fail' ? 'sip_call_failed: rate<0.005 was not met: 0.81 %' : '',
   }));
 
-/** What is dropped or made here is always the same scenario, which is there. */
+/** Every import or new scenario yields the same existing file. */
 const added = (hostile: string): AddedView => ({
   path: 'spike.yaml',
   files: ['spike.yaml'],
@@ -131,7 +131,7 @@ const added = (hostile: string): AddedView => ({
   command: 'quilt-swarm new spike.yaml --from visit.har',
 });
 
-/** A plan that follows the text as far as the demo needs: `broken` in it is a problem at its place. */
+/** Returns a fixed plan, or a problem at the position of the word `broken` in the text. */
 function plan({ text, nodes, variables, machines: rented, total = {} }: PlanQuestion): PlanView {
   const machines = rented === undefined ? null : demoMachines(rented);
   const where = rented === undefined ? `-n ${nodes}` : rented.on.map((word) => `--on ${word}`).join(' ');
@@ -153,7 +153,7 @@ function plan({ text, nodes, variables, machines: rented, total = {} }: PlanQues
     command,
     start: `quilt-swarm ${rented === undefined ? 'run' : 'launch'} scenario.yaml ${where}`,
     machines,
-    descriptions: { bridge: 'Address of the bridge', callers: 'Phones at once' },
+    descriptions: { bridge: 'Address of the bridge', callers: 'Concurrent phones' },
     variables: { bridge: '127.0.0.1', port: '5060', callers: '1200', ...variables },
     durationMs: 390_000,
     endpointCount: 4200,

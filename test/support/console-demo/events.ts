@@ -1,5 +1,4 @@
-// What the demo's run is made of, for its feed and its report: the groups, noise that is always the same, and what
-// happened: elections, a loss, moves, faults, thresholds, orders. Pure.
+// Deterministic inputs of the demo feed and report: groups, noise and events.
 
 import { hashInts } from '../../../node/base/rng.ts';
 import type { NoteKind, SpanMark } from '../../../node/report/notes.ts';
@@ -10,9 +9,9 @@ export interface DemoInit {
   readonly nodes: number;
   /** Default 4. */
   readonly groups?: number;
-  /** Of the run, in seconds. */
+  /** Duration of the run, in seconds. */
   readonly totalS: number;
-  /** Put into names and texts, to see that hostile ones stay texts. */
+  /** Text that is appended to names and messages, to test escaping. */
   readonly hostile?: string;
 }
 
@@ -29,7 +28,7 @@ export interface DemoGroup {
   readonly peak: number;
 }
 
-/** Beyond four they are the same once more, by number. */
+/** Returns the groups. Beyond four, the same kinds repeat with a number suffix. */
 export const demoGroups = ({ groups = kinds.length }: Pick<DemoInit, 'groups'>): DemoGroup[] =>
   Array.from({ length: groups }, (_, index) => {
     const kind = kinds[index % kinds.length] as DemoGroup;
@@ -37,7 +36,7 @@ export const demoGroups = ({ groups = kinds.length }: Pick<DemoInit, 'groups'>):
     return { ...kind, group: round === 0 ? kind.group : `${kind.group}-${round + 1}` };
   });
 
-/** 0 to 1 from numbers, always the same. */
+/** Returns a deterministic pseudo-random value from 0 to 1 for the given numbers. */
 export const noise = (...at: readonly number[]): number => (hashInts(...at.map(Math.floor)) >>> 0) / 2 ** 32;
 
 export function demoEvents(totalS: number, hostile: string): EventRow[] {

@@ -31,7 +31,7 @@ export function demoFaults(hostile: string): FaultRow[] {
       atMs: 180_000,
       hosts: on('stuck', 'NOT HEALED: nft is gone', 'nft delete table inet quilt_3f2a'),
     }),
-    row('pause', 'mixer stands still', 'applied', { atMs: 240_000, isByHand: true, hosts: on('applied', 'applied: process 4711') }),
+    row('pause', 'mixer is paused', 'applied', { atMs: 240_000, isByHand: true, hosts: on('applied', 'applied: process 4711') }),
     row('dependency', 'zookeeper (TCP 2181) does not answer', 'waiting', {}),
   ];
 }

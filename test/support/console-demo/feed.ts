@@ -1,6 +1,5 @@
-// A swarm that is not there, for looking at the page and measuring it: states, timelines and reports for some nodes and
-// some hours of history, all from a seed. Pure: what it says about a second depends on the seed and that second only,
-// so that a part of the history is the same as in the whole.
+// Generates the states, timelines and reports of a simulated swarm from a seed. The data of each second depends only on
+// the seed and that second, so a partial timeline matches the full one.
 
 import type { Summary } from '../../../node/report/summary-types.ts';
 import type { EventRow, GroupFactor, LiveState, NodeRow, TimelineMessage } from '../../../tools/console/protocol.ts';
@@ -10,11 +9,11 @@ import { demoReport } from './report.ts';
 import { heatOf, latencyOf, metricsOf, slowness } from './series.ts';
 
 export interface DemoFeed {
-  /** `factors`: of single groups, by name; left out: `factor` for all. */
+  /** `factors` holds scale factors by group name; other groups use `factor`. */
   state(second: number, atWallMs: number, factor: number, factors?: ReadonlyMap<string, GroupFactor>): LiveState;
-  /** Up to this second. */
+  /** Returns the events up to this second. */
   events(second: number): EventRow[];
-  /** Seconds from (inclusive) to (exclusive). */
+  /** Returns the seconds from `from` (inclusive) to `to` (exclusive). */
   timeline(from: number, to: number, isWhole: boolean): TimelineMessage;
   report(second: number, startedWallMs: number): Summary;
 }
@@ -23,7 +22,7 @@ const vendors = ['aws', 'gce', 'hetzner', 'openstack'] as const;
 const regions = ['eu-central-1', 'europe-west3', 'fsn1', 'dus1'] as const;
 const SHARDS_PER_NODE = 3;
 
-/** Planned share of the peak. */
+/** Returns the planned load as a fraction of the peak. */
 const shape = (second: number, totalS: number): number => {
   const ramp = Math.min(1, second / Math.max(1, totalS * 0.2));
   const wave = 0.88 + 0.12 * Math.sin(second / 600);
@@ -206,11 +205,11 @@ const placesOf = (slow: number): LiveState['latencyByPlace'] =>
     })),
   );
 
-/** Two shards of a big swarm have nobody. */
+/** A large swarm has a few unowned shards. */
 const ownerOf = (shard: number, nodes: number, seed: number): number =>
   nodes > 50 && shard % 997 === 500 ? -1 : Math.floor(noise(seed, 42, shard) * nodes) % nodes;
 
-/** As the console's server rounds them. */
+/** Rounds to three significant digits, as the console server does. */
 const brief = (value: number): number => Number(value.toPrecision(3));
 
 function nodeRow({ seed, nodes, totalS, hostile }: DemoInit, index: number, second: number, activeAll: number): NodeRow {

@@ -1,4 +1,4 @@
-// The report of the demo's run, as summary.json would have it. Pure.
+// Generates the summary of the demo run.
 
 import type { GroupSummary, MetricValues, Summary } from '../../../node/report/summary-types.ts';
 import { type DemoInit, demoEvents, demoGroups, noise } from './events.ts';

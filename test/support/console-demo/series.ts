@@ -1,11 +1,10 @@
-// The demo's metrics by the second: latencies, media quality, errors by cause and the heat maps, group by group and
-// over all. Pure, like the feed that they are part of.
+// Generates the time series of the demo run: latencies, media quality, errors by cause and heat maps.
 
 import { HEAT_BOUNDS_MS } from '../../../node/report/timeline-report.ts';
 import type { HeatMap, TimelineMessage } from '../../../tools/console/protocol.ts';
 import { type DemoGroup, type DemoInit, demoGroups, noise } from './events.ts';
 
-/** Twice in the run the target is slow for a while. */
+/** Returns the latency multiplier. The target slows down twice during the run. */
 export const slowness = (second: number, totalS: number): number =>
   [0.35, 0.62].reduce((sum, at) => sum + 3 * Math.exp(-(((second - totalS * at) / (totalS * 0.015)) ** 2)), 1);
 
@@ -26,7 +25,7 @@ type Columns = Timeline['metrics'];
 
 const round = (value: number): number => Math.round(value * 1000) / 1000;
 
-/** Later groups of a type are slower, so that all of them together are none of them. */
+/** Later groups are slower, so that the overall latency differs from that of every group. */
 const baseOf = ({ type }: DemoGroup, index: number): number => latencyOf[type].baseMs * (1 + 0.15 * index);
 
 function latencyColumns({ seed, totalS }: DemoInit, seconds: readonly number[], all: readonly DemoGroup[], curves: Curves): Columns {
@@ -73,7 +72,7 @@ function mediaColumns({ seed, totalS }: DemoInit, seconds: readonly number[], gr
   ];
 }
 
-/** As if all samples were in one histogram: the mean of the groups does for a picture. */
+/** Approximates the overall percentiles by the mean of the groups, which is sufficient for charts. */
 function overallColumns(columns: Columns): Columns {
   const byMetric = Map.groupBy(columns, ({ metric }) => metric);
   return [...byMetric].flatMap(([metric, parts]) => {
@@ -111,7 +110,7 @@ export function metricsOf(init: DemoInit, seconds: readonly number[], curves: Cu
   return { metrics, overall: overallColumns(metrics), causes: causeColumns(seconds, all, curves) };
 }
 
-/** Most answers about the median, with a tail to the slow side. */
+/** Returns heat maps with most samples near the median and a tail of slow responses. */
 export function heatOf(init: DemoInit, seconds: readonly number[], nameOf: Curves['nameOf']): HeatMap[] {
   const { seed, totalS } = init;
   return demoGroups(init).map((group, index) => ({

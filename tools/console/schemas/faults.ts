@@ -1,4 +1,4 @@
-// Faults while the run lasts, and the types that can be ordered. What they did to people is part of the summary.
+// Schemas of the live fault state and of the available fault types. The impact of faults is part of the summary.
 
 import { z } from 'zod';
 import { count, flag, ms, named, nullable, text, texts } from '../../../node/report/schemas/builders.ts';
@@ -7,48 +7,48 @@ const HOST_STATES = ['cued', 'applied', 'healed', 'refused', 'stuck', 'unconfirm
 
 export const faultRow = named(
   'FaultRow',
-  'One time that a fault was due, or a fault of the scenario that is still to come.',
+  'One injection of a fault, or a scenario fault that is not yet due.',
   z.strictObject({
-    id: text('once in a run; of a fault by hand, what its order was answered'),
-    name: text('of the fault'),
-    type: text('its fault type'),
-    text: text('what it does, in words'),
-    isByHand: flag('somebody ordered it'),
-    round: nullable(count('of a search, from 1')),
-    when: text('as the scenario has it, in words'),
-    where: text('which hosts it asks for, in words'),
-    atMs: nullable(ms('when it was due, from T0; null = not yet')),
-    forMs: ms('its length; 0 = it happens once'),
+    id: text('Unique within the run. For a manual injection, the `faultId` that the command returned.'),
+    name: text('Fault name.'),
+    type: text('Fault type.'),
+    text: text('Description of the fault.'),
+    isByHand: flag('Whether an operator injected the fault manually.'),
+    round: nullable(count('Round of a search, starting at 1. Null outside a search.')),
+    when: text('Description of the schedule in the scenario.'),
+    where: text('Description of the host selection.'),
+    atMs: nullable(ms('Time when the fault became due, relative to T0. Null if it is not yet due.')),
+    forMs: ms('Duration, or 0 for an instantaneous fault.'),
     state: z
       .enum(['waiting', 'skipped', 'done', ...HOST_STATES])
-      .describe('that of its most urgent host; skipped: no host was told to; done: it happened once'),
-    isSteady: nullable(flag('the steady state came back afterwards; null = not known')),
-    why: text('it was skipped, or the steady state did not come back; else empty'),
+      .describe('The most urgent host state. skipped: the fault was not dispatched to any host; done: an instantaneous fault was applied.'),
+    isSteady: nullable(flag('Whether the steady state was restored afterwards. Null if unknown.')),
+    why: text('The reason why the fault was skipped or the steady state was not restored. Otherwise empty.'),
     hosts: z
       .array(
         z.strictObject({
-          name: text('of the node'),
-          state: z.enum(HOST_STATES).describe('stuck: it could not be healed; unconfirmed: the node was lost before it had said so'),
-          text: text('what it did, in words'),
-          commands: texts('that heal what is stuck: for a shell on that host, as root'),
+          name: text('Node name.'),
+          state: z.enum(HOST_STATES).describe('stuck: healing failed; unconfirmed: the node was lost before it confirmed healing.'),
+          text: text('Description of the action on this host.'),
+          commands: texts('Commands that heal a stuck fault, to be run as root on the host.'),
         }),
       )
-      .describe('the most urgent first'),
-    hostsLeftOut: count('hosts beyond these'),
+      .describe('Hosts, most urgent first.'),
+    hostsLeftOut: count('Number of hosts omitted from `hosts`.'),
   }),
 );
 
 export const faultTypeList = named(
   'FaultTypeList',
-  'What can be broken.',
+  'The available fault types.',
   z.array(
     z.strictObject({
-      type: text('its key in a scenario'),
-      summary: text('what it does'),
-      example: text('options that it takes, as YAML'),
-      isMoment: flag('with these it happens once, and has no length'),
-      isPlaced: flag('it says itself who is concerned, and takes no where or pick'),
-      needsScout: flag('scouts carry it out'),
+      type: text('The key of the type in a scenario.'),
+      summary: text('Description of the type.'),
+      example: text('Example options, as YAML.'),
+      isMoment: flag('Whether the fault is instantaneous with the example options.'),
+      isPlaced: flag('Whether the type selects its own targets and accepts neither `where` nor `pick`.'),
+      needsScout: flag('Whether scouts apply the fault.'),
     }),
   ),
 );

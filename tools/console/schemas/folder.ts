@@ -1,4 +1,4 @@
-// Scenarios and runs of the folder that the console was started in (Catapult).
+// Schemas of the scenarios and runs in the console's working folder (Catapult).
 
 import { z } from 'zod';
 import { DURATION_MS_MAX } from '../../../node/base/duration.ts';
@@ -9,7 +9,7 @@ import { agreedUsd, costView, machinesPlan, machinesRequest } from './machines.t
 import { problemView } from './problems.ts';
 import { request } from './request.ts';
 
-/** Of a scenario's text, in characters. */
+/** Maximum length of a scenario, in characters. */
 export const SCENARIO_LENGTH_MAX = 256 * 1024;
 const PATH_LENGTH_MAX = 1024;
 const VALUE_LENGTH_MAX = 10_000;
@@ -21,83 +21,83 @@ export const scenarioPath = z
   .string()
   .min(1)
   .max(PATH_LENGTH_MAX)
-  .describe('relative to the folder of the console, in which it must lie; ends in .yaml or .yml');
-const scenarioText = z.string().max(SCENARIO_LENGTH_MAX).describe('YAML');
-const variables = z.record(z.string().max(PATH_LENGTH_MAX), z.string().max(VALUE_LENGTH_MAX)).default({}).describe('as -e NAME=VALUE');
-const machines = machinesRequest.optional().describe('rented ones, instead of nodes on this computer');
-const nodes = z.int().min(1).max(NODES_MAX).default(2).describe('local nodes that carry the load');
+  .describe("Path of a .yaml or .yml file inside the console's folder, relative to that folder.");
+const scenarioText = z.string().max(SCENARIO_LENGTH_MAX).describe('The scenario, as YAML.');
+const variables = z
+  .record(z.string().max(PATH_LENGTH_MAX), z.string().max(VALUE_LENGTH_MAX))
+  .default({})
+  .describe('Variables, as with -e NAME=VALUE.');
+const machines = machinesRequest.optional().describe('Cloud instances to use instead of local nodes.');
+const nodes = z.int().min(1).max(NODES_MAX).default(2).describe('Number of local load nodes.');
 
 const endpoints = z.int().min(1).max(10_000_000);
 const forMs = z.int().min(1).max(DURATION_MS_MAX);
 export const totalRequest = z
   .strictObject({
-    endpoints: endpoints.optional().describe('at once, over all groups, as --users'),
-    rate: z.number().positive().max(1_000_000).optional().describe('arrivals a second, over all groups, as --rate'),
-    forMs: forMs.optional().describe('length of the load, as --for; milliseconds'),
+    endpoints: endpoints.optional().describe('Concurrent endpoints (virtual users) across all groups, as with --users.'),
+    rate: z.number().positive().max(1_000_000).optional().describe('Arrivals per second across all groups, as with --rate.'),
+    forMs: forMs.optional().describe('Duration of the load in milliseconds, as with --for.'),
   })
   .optional()
-  .describe('the load as a whole; what is left out is as the scenario has it');
+  .describe('Overrides of the total load. Omitted fields keep the values of the scenario.');
 
 const version = z
   .string()
   .min(1)
   .max(100)
   .optional()
-  .describe('the etag that came with the text, or with the answer when it was saved: refused when the file has another text by now');
+  .describe('The ETag from the last read or save of the scenario. The request is rejected if the file has changed since.');
 
 export const saveRequest = request(
   'SaveRequest',
-  'A scenario to be written.',
+  'Saves a scenario.',
   z.strictObject({ path: scenarioPath, text: scenarioText, version }),
   { path: 'my-service.yaml', text: 'name: my-service\n' },
 );
 
 export const planRequest = request(
   'PlanRequest',
-  'A scenario to be looked at; its text need not be saved.',
+  'Plans a scenario, which does not have to be saved.',
   z.strictObject({ path: scenarioPath, text: scenarioText, variables, nodes, machines, total: totalRequest }),
   { path: 'my-service.yaml', text: 'name: my-service\n', variables: {}, nodes: 2 },
 );
 
 export const startRequest = request(
   'StartRequest',
-  'A scenario to be run with a swarm on this computer, or on rented machines.',
+  'Runs a scenario on local nodes or on cloud instances.',
   z.strictObject({ path: scenarioPath, version, variables, nodes, machines, total: totalRequest, agreedUsd }),
   { path: 'my-service.yaml', variables: { callers: '200' }, nodes: 2 },
 );
 
 export const newRequest = request(
   'NewRequest',
-  'A scenario to be made for an address.',
+  'Creates a scenario for a URL.',
   z.strictObject({
     path: scenarioPath,
     address: z
       .string()
       .min(1)
       .max(ADDRESS_LENGTH_MAX)
-      .describe('of the service; http, https, ws, wss, sip, sips or h323 decides what people do there'),
-    endpoints: endpoints.default(10).describe('people at once'),
-    forMs: forMs.default(60_000).describe('length of the load; milliseconds'),
+      .describe('URL of the target. Its scheme (http, https, ws, wss, sip, sips or h323) determines the endpoint type.'),
+    endpoints: endpoints.default(10).describe('Concurrent endpoints (virtual users).'),
+    forMs: forMs.default(60_000).describe('Duration of the load, in milliseconds.'),
   }),
   { path: 'my-service.yaml', address: 'https://my-service.example/', endpoints: 50, forMs: 120_000 },
 );
 
 export const fileRequest = request(
   'FileRequest',
-  "A file to be taken into the folder: a scenario, a table (CSV, .xlsx), or what another tool wrote, which becomes a scenario: a browser's HAR, a curl command, SIPp's XML.",
+  'Adds a file to the folder: a scenario, a data table (CSV, .xlsx), or a file to convert into a scenario (HAR, curl command, SIPp XML).',
   z.strictObject({
-    name: z
-      .string()
-      .min(1)
-      .max(255)
-      .optional()
-      .describe('of the file, without a folder; left out = it has none, as a command that was pasted'),
+    name: z.string().min(1).max(255).optional().describe('File name without a folder. Omit it for pasted text.'),
     base64: z
       .string()
       .min(1)
       .max(base64Length(FILE_BYTES_MAX))
-      .describe(`what is in it, in Base64; at most ${FILE_BYTES_MAX / 1024 ** 2} MiB before that`),
-    path: scenarioPath.optional().describe('where the scenario goes; left out = named as the file, with a number where that is taken'),
+      .describe(`Contents in Base64. At most ${FILE_BYTES_MAX / 1024 ** 2} MiB before encoding.`),
+    path: scenarioPath
+      .optional()
+      .describe('Path of the new scenario. Defaults to the file name, with a number appended if that name is taken.'),
     total: totalRequest,
   }),
   { name: 'visit.har', base64: 'eyJsb2ciOnt9fQ==' },
@@ -105,14 +105,12 @@ export const fileRequest = request(
 
 export const addedView = named(
   'AddedView',
-  'What was added to the folder. Nothing was written over.',
+  'The files added to the folder. Existing files are never overwritten.',
   z.strictObject({
-    path: nullable(text('of the scenario; null = it is none, but a table')),
-    files: texts('all that were written, or were there already just so'),
-    notes: texts('what was left out, guessed or must still be filled in; may hold hostile text'),
-    command: nullable(
-      text('the command that makes the same of that file in a terminal, where flags that notes speak of belong; null = none'),
-    ),
+    path: nullable(text('Path of the scenario. Null if the file is a data table.')),
+    files: texts('Files that were written or already existed with the same contents.'),
+    notes: texts('Notes on omitted, guessed or incomplete parts. May contain untrusted text.'),
+    command: nullable(text('The equivalent command line, which accepts the flags that the notes mention. Null if there is none.')),
   }),
   {
     path: 'visit.yaml',
@@ -124,90 +122,92 @@ export const addedView = named(
 
 export const scenarioRows = named(
   'ScenarioRows',
-  'Scenarios in the folder of the console and in scenarios/ below it.',
+  "The scenarios in the console's folder and its scenarios/ subfolder.",
   z.array(
     named(
       'ScenarioRow',
-      'One of them.',
+      'A scenario file.',
       z.strictObject({
-        path: text('relative to the folder of the console'),
-        name: text('as it names itself'),
-        description: text('as it describes itself; empty = it does not'),
-        isValid: flag('it has groups; whether it can run, a plan tells'),
+        path: text("Path relative to the console's folder."),
+        name: text('Scenario name.'),
+        description: text('Scenario description. May be empty.'),
+        isValid: flag('Whether the file defines groups. Request a plan for full validation.'),
       }),
     ),
   ),
 );
 
 const planGroup = z.strictObject({
-  name: text('of the endpoint group'),
-  type: text('endpoint type'),
-  peak: count('most endpoints at one time'),
-  cores: numeric('processor cores that they need'),
+  name: text('Group name.'),
+  type: text('Endpoint type.'),
+  peak: count('Peak of concurrent endpoints.'),
+  cores: numeric('CPU cores required.'),
 });
 
 const planNode = z.strictObject({
-  name: text('of the node'),
-  shards: count('that it would own'),
-  peak: count('most endpoints at one time'),
-  cores: numeric('processor cores that they need'),
-  capacityCores: numeric('that it has'),
+  name: text('Node name.'),
+  shards: count('Number of shards that the node would own.'),
+  peak: count('Peak of concurrent endpoints.'),
+  cores: numeric('CPU cores required.'),
+  capacityCores: numeric('CPU cores available.'),
 });
 
 export const planView = named(
   'PlanView',
-  'What a scenario would do, or everything that is wrong with it.',
+  'The plan of a scenario, or all of its problems.',
   z.discriminatedUnion('ok', [
     z.strictObject({
       ok: z.literal(false),
       problems: z.array(problemView),
-      command: text('the command that says the same in a terminal'),
+      command: text('The equivalent command line.'),
     }),
     z.strictObject({
       ok: z.literal(true),
-      command: text('the command that says the same in a terminal'),
-      start: text('the command that starts it'),
-      variables: z.record(z.string(), z.string()).describe('values that the scenario declares, as it has them'),
-      descriptions: z.record(z.string(), z.string()).describe('what the scenario says of them, where it does'),
-      durationMs: ms('from T0 to the end of the load'),
-      endpointCount: count('endpoint lives'),
-      activeMax: count('most endpoints at one time'),
-      meetingCount: count('meetings'),
-      shardCount: count('shards'),
+      command: text('The equivalent command line.'),
+      start: text('The command line that starts the run.'),
+      variables: z.record(z.string(), z.string()).describe('The variables that the scenario declares, with their values.'),
+      descriptions: z.record(z.string(), z.string()).describe('Descriptions of the variables that have one.'),
+      durationMs: ms('Time from T0 to the end of the load.'),
+      endpointCount: count('Number of endpoint sessions.'),
+      activeMax: count('Peak of concurrent endpoints.'),
+      meetingCount: count('Number of meetings.'),
+      shardCount: count('Number of shards.'),
       total: z
         .strictObject({
-          endpoints: nullable(numeric('at once, at the highest point of the shapes; null = all groups have a rate')),
-          rate: nullable(numeric('arrivals a second, likewise; null = no group has a rate')),
-          forMs: ms('length of the load'),
+          endpoints: nullable(numeric('Concurrent endpoints at the peak of the load shapes. Null if all groups use an arrival rate.')),
+          rate: nullable(numeric('Arrivals per second at the peak of the load shapes. Null if no group uses an arrival rate.')),
+          forMs: ms('Duration of the load.'),
         })
-        .describe('the load as a whole: what `total` of a request changes'),
+        .describe('The total load, which `total` in a request overrides.'),
       groups: z.array(planGroup),
-      curve: z.strictObject({ stepMs: ms('between two points'), total: numbers('active endpoints') }).describe('the load over time'),
-      nodesDefault: count('number of local nodes that quilt-swarm run starts for this plan without --nodes'),
-      nodes: z.array(planNode).describe('who would carry what'),
-      thresholds: texts('as they are written'),
-      faults: texts('the timetable, a sentence for each fault; left out where there is none').optional(),
-      targets: texts('hosts and ports that the load may go to'),
-      unplaceable: texts('why some of the load has no place; empty = it fits'),
-      machines: nullable(machinesPlan).describe('null where nothing is rented'),
+      curve: z
+        .strictObject({ stepMs: ms('Interval between points.'), total: numbers('Active endpoints.') })
+        .describe('The load over time.'),
+      nodesDefault: count('Number of local nodes that quilt-swarm run starts for this plan without --nodes.'),
+      nodes: z.array(planNode).describe('The distribution of the load over nodes.'),
+      thresholds: texts('Thresholds as written.'),
+      faults: texts('The fault schedule, one sentence per fault. Absent if there are no faults.').optional(),
+      targets: texts('Hosts and ports that may receive load.'),
+      unplaceable: texts('Reasons why some load cannot be placed on a node. Empty if all load fits.'),
+      machines: nullable(machinesPlan).describe('Null for a local run.'),
     }),
   ]),
 );
 
-export const runId = z.strictObject({ id: z.string().min(1).max(255).describe('name of its folder, or latest') });
+export const runId = z.strictObject({ id: z.string().min(1).max(255).describe('Name of the run folder, or "latest".') });
 
 export const runRow = named(
   'RunRow',
-  'One run in the folder of the console.',
+  "A run in the console's folder.",
   z.strictObject({
-    id: text('name of its folder'),
-    scenario: text('its name'),
-    startedWallMs: nullable(wallMs('T0, or where there was none (yet), when it was started; null = not known')),
-    durationMs: ms('of the load; 0 = not known yet'),
-    verdict: z.enum(['pass', 'fail', 'tainted', 'running', 'unknown']).describe('unknown: there is no report, and nobody is at work on it'),
+    id: text('Name of the run folder.'),
+    scenario: text('Scenario name.'),
+    startedWallMs: nullable(wallMs('T0, or the start of the process if the run has no T0. Null if unknown.')),
+    durationMs: ms('Duration of the load, or 0 if not yet known.'),
+    verdict: z.enum(['pass', 'fail', 'tainted', 'running', 'unknown']).describe('unknown: the run has no report and is not in progress.'),
     exitCode: nullable(exitCodeSchema),
-    reason: text('the first reason of the verdict; empty = none'),
-    isKept: flag('it is known how it was started, so that it can be started again'),
+    reason: text('The first reason of the verdict. May be empty.'),
+    isKept: flag('Whether the start arguments were recorded, so that the run can be repeated.'),
   }),
   {
     id: '2026-11-28T10-00-00-my-service',
@@ -221,27 +221,27 @@ export const runRow = named(
   },
 );
 
-export const runRows = named('RunRows', 'Runs in the folder of the console, newest first.', z.array(runRow));
+export const runRows = named('RunRows', "The runs in the console's folder, newest first.", z.array(runRow));
 
 export const startedRun = named(
   'StartedRun',
-  'The run that this console started last: what a script asks until isRunning is false.',
+  'The run that this console started last. Scripts poll it until isRunning is false.',
   z.strictObject({
-    isRunning: flag('its process lives'),
+    isRunning: flag('Whether the process is running.'),
     run: nullable(runRow),
-    complaint: nullable(text('what it said when it ended without a report, for operators; null = it did not')),
+    complaint: nullable(text('For operators: the error output of a process that ended without a report. Otherwise null.')),
   }),
 );
 
 export const againView = named(
   'AgainView',
-  'How a run was started.',
+  'The arguments with which a run was started.',
   z.strictObject({
-    command: text('its whole command'),
-    request: startRequest.describe("as Catapult's form has it"),
-    more: texts('words of the command that the form has no field for; starting again keeps them'),
-    isChanged: flag("the scenario's file is another than that run had, or gone"),
-    cost: nullable(costView).describe('null where nothing is rented, or cannot be reckoned now'),
-    problems: z.array(problemView).describe('why it would be refused now'),
+    command: text('The full command line.'),
+    request: startRequest.describe("The arguments as values of Catapult's form."),
+    more: texts('Arguments that the form has no field for. Repeating the run keeps them.'),
+    isChanged: flag('Whether the scenario file was changed or deleted since the run.'),
+    cost: nullable(costView).describe('Null for a local run, or if the cost cannot be estimated.'),
+    problems: z.array(problemView).describe('Reasons why the run would be rejected now.'),
   }),
 );

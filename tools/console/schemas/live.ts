@@ -1,4 +1,4 @@
-// The swarm now: its state once a second, the run by the second, and what the live socket says.
+// Schemas of the live state of the swarm and of the messages on the live WebSocket.
 
 import { z } from 'zod';
 import { count, flag, labels, ms, named, nullable, numeric, schemaOf, text, texts, wallMs } from '../../../node/report/schemas/builders.ts';
@@ -13,94 +13,94 @@ import { faultRow } from './faults.ts';
 
 export const nodeRow = named(
   'NodeRow',
-  'One node now. Figures are of its last window, a second of its statistics; null = no window yet.',
+  'The current state of a node. Measurements are from its latest one-second window, and null before the first window.',
   z.strictObject({
-    node: text('id (libp2p peer id)'),
-    name: text('short, for people'),
-    role: z.enum(['load', 'witness']).describe('witness: carries no load'),
-    state: z.enum(['candidate', 'live', 'lost', 'left']).describe('candidate: not in the run yet'),
-    isScout: flag('it watches a host under test, and may break things there; left out of others').optional(),
-    isCoordinator: flag('it coordinates now'),
-    isVoter: flag('it is in the committee that elects the coordinator; absent for other nodes').optional(),
-    labels: labels('--label of the node'),
-    cores: numeric('processor cores it may use'),
-    shards: count('shards it owns'),
-    active: nullable(count('active endpoints')),
-    started: nullable(count('endpoints that it started, in the whole run')),
-    failed: nullable(count('of these, failed')),
-    errors: nullable(count('errors of the target, in the whole run')),
-    cpuCores: nullable(numeric('cores in use')),
-    memoryMb: nullable(numeric('memory in use, MB')),
-    loopDelayMs: nullable(ms('delay of its event loop')),
-    latenessMs: nullable(ms('how late it started what was due')),
-    tainted: texts('why its last window is not to be trusted; empty = it is'),
-    windowLast: count('number of its last window'),
-    ageMs: nullable(ms('how old that window is')),
+    node: text('Node ID (libp2p peer ID).'),
+    name: text('Display name.'),
+    role: z.enum(['load', 'witness']).describe('witness: the node generates no load.'),
+    state: z.enum(['candidate', 'live', 'lost', 'left']).describe('candidate: the node has not joined the run yet.'),
+    isScout: flag('Set for a scout, which monitors a host under test and may inject faults there.').optional(),
+    isCoordinator: flag('Whether the node is the current coordinator.'),
+    isVoter: flag('Set if the node is in the committee that elects the coordinator.').optional(),
+    labels: labels('Labels given with --label.'),
+    cores: numeric('CPU cores available to the node.'),
+    shards: count('Number of shards that the node owns.'),
+    active: nullable(count('Active endpoints.')),
+    started: nullable(count('Endpoint sessions started during the run.')),
+    failed: nullable(count('Failed sessions among them.')),
+    errors: nullable(count('Target errors during the run.')),
+    cpuCores: nullable(numeric('CPU usage, in cores.')),
+    memoryMb: nullable(numeric('Memory usage, in MB.')),
+    loopDelayMs: nullable(ms('Event loop delay.')),
+    latenessMs: nullable(ms('Delay in starting scheduled work.')),
+    tainted: texts('Reasons why the latest window is tainted. Empty if it is not.'),
+    windowLast: count('Number of the latest window.'),
+    ageMs: nullable(ms('Age of the latest window.')),
   }),
 );
 
 export const shardMap = named(
   'ShardMap',
-  'Who owns what; each list by shard id.',
+  'Shard ownership. The lists are indexed by shard ID.',
   z.strictObject({
-    owners: z.array(z.int().min(-1)).describe('index into `nodes`; -1 = nobody'),
-    epochs: z.array(z.int()).describe('how often the shard was claimed'),
-    groups: z.array(z.int().min(-1)).describe('index into `board.groups`; -1 = meetings'),
+    owners: z.array(z.int().min(-1)).describe('Index into `nodes`, or -1 if the shard has no owner.'),
+    epochs: z.array(z.int()).describe('Number of times that the shard was claimed.'),
+    groups: z.array(z.int().min(-1)).describe('Index into `board.groups`, or -1 for a meeting shard.'),
     moved: z
       .array(
         z.strictObject({
-          shard: count('its id'),
-          from: z.int().min(-1).describe('whose it was, index into `nodes`; -1 = not known'),
-          agoMs: ms('how long ago'),
+          shard: count('Shard ID.'),
+          from: z.int().min(-1).describe('The previous owner as an index into `nodes`, or -1 if unknown.'),
+          agoMs: ms('Time since the move.'),
         }),
       )
-      .describe('what moved in the last minute'),
+      .describe('Shards that moved in the last minute.'),
   }),
 );
 
-export const eventRow = named('EventRow', 'Something that happened in the swarm.', z.strictObject(noteFields));
+export const eventRow = named('EventRow', 'An event in the swarm.', z.strictObject(noteFields));
 
 export const groupFactor = named(
   'GroupFactor',
-  'What the orders to one group have come to.',
+  'The scale factor of a group.',
   z.strictObject({
-    group: text('its name'),
-    factor: numeric('of the planned load, as it was ordered last; 1 = as planned, 0 = paused'),
-    resumeFactor: numeric('the last one that was not 0: what Resume goes back to'),
+    group: text('Group name.'),
+    factor: numeric('The latest factor applied to the planned load: 1 is as planned, 0 is paused.'),
+    resumeFactor: numeric('The latest non-zero factor, which Resume restores.'),
   }),
 );
 
 export const liveState = named(
   'LiveState',
-  'The swarm now.',
+  'The current state of the swarm.',
   z.strictObject({
-    atWallMs: wallMs('when it was asked'),
-    runId: nullable(text('null = no run yet')),
-    scenario: text('its name'),
-    sinceT0Ms: nullable(ms('since the load began; null = it has not')),
-    coordinator: nullable(text('short name; null = none')),
-    term: count('number of the election'),
+    atWallMs: wallMs('Time when the state was requested.'),
+    runId: nullable(text('Run ID. Null if there is no run yet.')),
+    scenario: text('Scenario name.'),
+    sinceT0Ms: nullable(ms('Time since the load began. Null if it has not begun.')),
+    coordinator: nullable(text('Display name of the coordinator. Null if there is none.')),
+    term: count('Election term.'),
     board: dashboardViewSchema,
     nodes: z.array(nodeRow),
     shards: shardMap,
     thresholds: z.array(thresholdResultSchema),
-    latencyByPlace: z.array(placeLatencySchema).describe('by vendor and by region, where nodes differ in them'),
-    factor: numeric('of the whole load now, 1 = as planned'),
-    factors: z.array(groupFactor).describe('one for each group of the scenario'),
-    faults: z.array(faultRow).optional().describe('by their times, those to come last; left out where there are none'),
-    isOneMachine: flag('all nodes were started by one `quilt-swarm run`, on one machine'),
+    latencyByPlace: z.array(placeLatencySchema).describe('Latency by provider and by region, if the nodes differ in these labels.'),
+    factor: numeric('Current scale factor of the whole load; 1 is as planned.'),
+    factors: z.array(groupFactor).describe('The scale factor of each group.'),
+    faults: z.array(faultRow).optional().describe('Faults in time order, pending ones last. Absent if there are none.'),
+    isOneMachine: flag('Whether all nodes were started on one machine by one `quilt-swarm run`.'),
   }),
 );
 
 export const stateView = named(
   'StateView',
-  'The swarm now, and what happened in it lately.',
-  z.strictObject({ ...liveState.shape, events: z.array(eventRow).describe('the newest') }),
+  'The current state of the swarm and its recent events.',
+  z.strictObject({ ...liveState.shape, events: z.array(eventRow).describe('The most recent events.') }),
 );
 
 export const runBySecond = schemaOf<LiveTimeline>()(
   'RunBySecond',
-  'The run by the second, and latencies as a picture.',
+  'The timeline of a run and its latency heat maps.',
   z.strictObject({ timeline: timelineReportSchema, heat: z.array(heatMapSchema) }),
 );
 
@@ -112,19 +112,19 @@ export const report = schemaOf<RunReport>()(
 
 export const logTail = schemaOf<LogTail>()(
   'LogTail',
-  'The last lines that a node logged.',
+  'The most recent log lines of a node.',
   z.strictObject({
-    node: text('id'),
-    lines: texts('JSON objects with time, level and msg, oldest first; hostile text is possible in any'),
+    node: text('Node ID.'),
+    lines: texts('JSON objects with time, level and msg, oldest first. May contain untrusted text.'),
   }),
 );
 
 const timelineMessage = named(
   'TimelineMessage',
-  'Whole at first; then only points that are new or changed, to be put over those of the same `atMs`.',
+  'The first message has the whole timeline. Later ones have only new or changed points, which replace those with the same `atMs`.',
   z.strictObject({
     type: z.literal('timeline'),
-    isWhole: flag('forget the points known so far'),
+    isWhole: flag('If true, discard all earlier points.'),
     timeline: timelineReportSchema,
     heat: z.array(heatMapSchema),
   }),
@@ -132,60 +132,60 @@ const timelineMessage = named(
 
 export const eventsMessage = named(
   'EventsMessage',
-  'What happened: all of it at first, then only what is new. All again where older notes or another T0 came to be known.',
-  z.strictObject({ type: z.literal('events'), isWhole: flag('forget those known so far'), events: z.array(eventRow) }),
+  'The first message has all events, later ones only new events. All are sent again if older events arrive or T0 changes.',
+  z.strictObject({ type: z.literal('events'), isWhole: flag('If true, discard all earlier events.'), events: z.array(eventRow) }),
 );
 
 export const awayMessage = named(
   'AwayMessage',
-  'The swarm does not answer, or there is none. Unless its run is over it is asked again; what was sent before stays true of the moment when it was last heard.',
+  'The swarm is unreachable, or there is none. The console retries unless the run has ended. Earlier messages describe the time of the last response.',
   z.strictObject({
     type: z.literal('away'),
-    message: text('why'),
-    heardWallMs: nullable(wallMs('when it answered last; null = never')),
-    isOver: flag('the run was ending when it was last heard, or is known to be over: nothing new will come'),
-    isForming: flag('a run was started here and has told nothing yet: whatever was sent before is of an earlier one'),
+    message: text('The reason.'),
+    heardWallMs: nullable(wallMs('Time of the last response. Null if there was none.')),
+    isOver: flag('Whether the run has ended, or was ending at the last response. No more data will follow.'),
+    isForming: flag('Whether a run was started here and has not reported yet. Earlier messages belong to a previous run.'),
   }),
 );
 
 export const startedView = named(
   'StartedView',
-  'A process that this console started, or somebody else in its folder after it: what it does before its run can be watched, and whatever else it says to this console.',
+  'A process that this console started, or that another user started later in its folder. It shows progress and errors before the run can be watched.',
   z.strictObject({
-    command: text('as a person would type it'),
-    verb: z.enum(['run', 'launch']).describe('on this computer, or on rented machines'),
-    isRunning: flag('its process lives'),
-    exitCode: z.int().nullable().describe('null while it runs, where a signal ended it, or where somebody else started it'),
-    said: texts('the last lines on its standard error, oldest first'),
-    run: nullable(text('name of its run folder; null = there is none yet')),
-    hasFailed: flag('it ended without a run to look at: `said` has why'),
-    isOfOthers: flag('somebody else started it, in the folder of this console').optional(),
+    command: text('The command line.'),
+    verb: z.enum(['run', 'launch']).describe('run: local nodes; launch: cloud instances.'),
+    isRunning: flag('Whether the process is running.'),
+    exitCode: z.int().nullable().describe('Null while the process runs, if a signal ended it, or if this console did not start it.'),
+    said: texts('The last lines of its standard error, oldest first.'),
+    run: nullable(text('Name of the run folder. Null if it does not exist yet.')),
+    hasFailed: flag('Whether the process ended without a run. `said` has the reason.'),
+    isOfOthers: flag("Set if another process started the run in this console's folder.").optional(),
     beside: z
-      .strictObject({ run: text('name of its run folder'), isOwn: flag('this console started it') })
+      .strictObject({ run: text('Name of the run folder.'), isOwn: flag('Whether this console started the run.') })
       .optional()
-      .describe('a run that goes on too and is not the one that is watched; POST /api/v1/watch changes over'),
+      .describe('Another run in progress that is not being watched. POST /api/v1/watch switches to it.'),
   }),
 );
 
 const startedMessage = named(
   'StartedMessage',
-  'What was started last, whenever there is something new about it; for operators.',
+  'Sent to operators whenever the state of the most recently started process changes.',
   z.strictObject({ type: z.literal('started'), started: startedView }),
 );
 
 export const liveMessage = named(
   'LiveMessage',
-  'A message of the live socket, as JSON text.',
+  'A message on the live WebSocket, as JSON text.',
   z.discriminatedUnion('type', [
-    z.strictObject({ type: z.literal('state').describe('once a second'), state: liveState }),
+    z.strictObject({ type: z.literal('state').describe('Sent once per second.'), state: liveState }),
     eventsMessage,
     timelineMessage,
     awayMessage,
     startedMessage,
     z.strictObject({
-      type: z.literal('report').describe('the run is over, and this is its report'),
+      type: z.literal('report').describe('Sent when the run has ended.'),
       summary: summarySchema,
-      isOneMachine: flag('as in the state of a run that goes on'),
+      isOneMachine: flag('Whether all nodes were started on one machine by one `quilt-swarm run`.'),
     }),
   ]),
 );

@@ -1,4 +1,4 @@
-// Machines that a launch rents, and what they cost: as Catapult asks and is answered.
+// Schemas of the cloud instances of a launch and of their cost.
 
 import { z } from 'zod';
 import { count, flag, ms, named, nullable, numeric, text, texts } from '../../../node/report/schemas/builders.ts';
@@ -10,23 +10,29 @@ const WORD_LENGTH_MAX = 200;
 const HOST = /^[A-Za-z0-9][A-Za-z0-9.:-]{0,252}$/;
 const MAX_COST_USD = 1e9;
 
-/** A word of a command line, which must not pass for a flag. */
+/** A command-line argument. It must not start with a dash, so that it cannot be parsed as a flag. */
 const placement = z.string().min(1).max(WORD_LENGTH_MAX).regex(/^[^-]/);
 
 export const machinesRequest = request(
   'MachinesRequest',
-  'Machines of a launch, in the words of `launch`.',
+  'The cloud instances to launch, in the syntax of `launch`.',
   z.strictObject({
-    on: z.array(placement).max(PLACEMENTS_MAX).describe('CLOUD:REGION:TYPE=N, as --on takes it'),
-    mix: z.array(placement).max(PLACEMENTS_MAX).describe('instead: CLOUD:REGION, as --mix takes it'),
-    spotSharePercent: z.int().min(0).max(100).default(0).describe('of the machines of a mix, percent'),
+    on: z.array(placement).max(PLACEMENTS_MAX).describe('CLOUD:REGION:TYPE=N, as with --on.'),
+    mix: z.array(placement).max(PLACEMENTS_MAX).describe('CLOUD:REGION, as with --mix. An alternative to `on`.'),
+    spotSharePercent: z.int().min(0).max(100).default(0).describe('Maximum percentage of spot capacity in a mix, as with --spot-share.'),
     host: z
       .string()
       .regex(HOST)
       .nullable()
       .default(null)
-      .describe('--host: where the machines reach this computer; null for those that are on it'),
-    maxCostUsd: z.number().positive().max(MAX_COST_USD).nullable().default(null).describe('--max-cost, US dollars; null = no limit'),
+      .describe('The address at which the instances reach this computer, as with --host. Null if they run on this computer.'),
+    maxCostUsd: z
+      .number()
+      .positive()
+      .max(MAX_COST_USD)
+      .nullable()
+      .default(null)
+      .describe('Cost limit in US dollars, as with --max-cost. Null for no limit.'),
   }),
   { on: ['aws:eu-central-1:c7i.xlarge=4'], mix: [], spotSharePercent: 0, host: 'load.example.com', maxCostUsd: 5 },
 );
@@ -35,23 +41,23 @@ export const agreedUsd = z
   .number()
   .min(0)
   .optional()
-  .describe('what the person who starts it saw as its cost: a launch that costs more is refused');
+  .describe('The cost that the user accepted, in US dollars. A more expensive launch is rejected.');
 
 export const cloudList = named(
   'CloudRows',
-  'Where machines can be rented.',
+  'The available cloud providers.',
   z.array(
     named(
       'CloudRow',
-      'One of them.',
+      'A cloud provider.',
       z.strictObject({
-        name: text('as --on takes it'),
-        summary: text('what it is'),
-        hasSpot: flag('it rents machines that it may take back'),
+        name: text('Provider name, as used in --on.'),
+        summary: text('Description of the provider.'),
+        hasSpot: flag('Whether the provider offers spot instances.'),
         regions: z
-          .array(z.strictObject({ region: text('its name'), machineTypes: texts('those that have prices') }))
-          .describe('those that have prices; others are taken too, and cost what nobody here knows'),
-        problem: nullable(problemView).describe('why nothing can be rented there now: no credentials; null = nothing is in the way'),
+          .array(z.strictObject({ region: text('Region name.'), machineTypes: texts('Instance types with a known price.') }))
+          .describe('Regions with known prices. Other regions are accepted, but their cost cannot be estimated.'),
+        problem: nullable(problemView).describe('The reason why the provider cannot be used, such as missing credentials. Null if it can.'),
       }),
     ),
   ),
@@ -59,40 +65,40 @@ export const cloudList = named(
 
 export const costView = named(
   'CostView',
-  'What it would cost, as `plan --on` reckons it.',
+  'The estimated cost, as computed by `plan --on`.',
   z.strictObject({
     vendors: z.array(
       named(
         'VendorCost',
-        'One vendor, US dollars.',
+        'The cost at one provider, in US dollars.',
         z.strictObject({
-          cloud: text('its name'),
-          machines: count('how many'),
-          machinesUsd: numeric('for the machines and their disks'),
-          addressesUsd: numeric('for public addresses'),
-          trafficUsd: numeric('for traffic'),
-          totalUsd: numeric('together'),
+          cloud: text('Provider name.'),
+          machines: count('Number of instances.'),
+          machinesUsd: numeric('Cost of the instances and their disks.'),
+          addressesUsd: numeric('Cost of public addresses.'),
+          trafficUsd: numeric('Cost of traffic.'),
+          totalUsd: numeric('Total cost.'),
         }),
       ),
     ),
-    totalUsd: numeric('of all vendors, US dollars'),
-    worstUsd: nullable(numeric('the same when every machine stays as long as it can; null = something has no price')),
-    usdPerHour: numeric('US dollars an hour'),
-    runMs: ms('how long each machine is expected to be paid for'),
-    missing: texts('what has no price, and comes on top'),
-    notes: texts('what else is to be known'),
-    lines: texts('the same as the terminal says it'),
+    totalUsd: numeric('Total over all providers, in US dollars.'),
+    worstUsd: nullable(numeric('The total if every instance runs for its maximum lifetime. Null if a price is missing.')),
+    usdPerHour: numeric('Hourly cost, in US dollars.'),
+    runMs: ms('Expected billed time of each instance.'),
+    missing: texts('Items without a known price, which the total excludes.'),
+    notes: texts('Further notes.'),
+    lines: texts('The estimate as the terminal prints it.'),
   }),
 );
 
 export const machinesPlan = named(
   'MachinesPlan',
-  'What would be rented.',
+  'The instances that a launch would provision.',
   z.strictObject({
-    on: texts('the machines as words of --on: those that were named, or those of the mix'),
-    cost: nullable(costView).describe('null where the words cannot be read'),
-    problems: z.array(problemView).describe('why a launch would be refused'),
+    on: texts('The requested instances, or those chosen for the mix, as --on arguments.'),
+    cost: nullable(costView).describe('Null if the arguments are invalid.'),
+    problems: z.array(problemView).describe('Reasons why the launch would be rejected.'),
   }),
 );
 
-export const againRequest = request('AgainRequest', 'The same run once more.', z.strictObject({ agreedUsd }), {});
+export const againRequest = request('AgainRequest', 'Repeats a run.', z.strictObject({ agreedUsd }), {});

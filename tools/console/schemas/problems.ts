@@ -1,28 +1,28 @@
-// What a refused request is answered with, whatever refused it: one shape, that of all problems of this program. The
-// status says what kind of refusal it is, `code` which one, `hint` what to do next.
+// The schema of all error responses. The HTTP status gives the category, `code` the specific error, and `hint` the next
+// step.
 
 import { z } from 'zod';
 import { named, nullable, text } from '../../../node/report/schemas/builders.ts';
 
 const problemFields = {
-  code: text('stable, for programs: QUILT_…'),
-  message: text('what is wrong, for people'),
-  hint: nullable(text('what to do next; null = nothing that is known')),
-  line: z.int().min(1).nullable().describe('line in the scenario, from 1; null = the problem has no place in a text'),
-  column: z.int().min(1).nullable().describe('column in that line, from 1'),
-  key: nullable(text('dotted path of the field at fault, in the scenario or in the request (body.factor)')),
+  code: text('Stable, machine-readable code that starts with QUILT_.'),
+  message: text('Human-readable message.'),
+  hint: nullable(text('Suggested next step. Null if there is none.')),
+  line: z.int().min(1).nullable().describe('Line in the scenario, starting at 1. Null if the problem has no source position.'),
+  column: z.int().min(1).nullable().describe('Column in that line, starting at 1.'),
+  key: nullable(text('Dotted path of the invalid field in the scenario or the request, such as body.factor.')),
 };
 
-export const problemView = named('Problem', 'One thing that is wrong with a scenario.', z.strictObject(problemFields));
+export const problemView = named('Problem', 'A problem in a scenario.', z.strictObject(problemFields));
 
 export const refusal = named(
   'Refusal',
-  'The answer to every request that is refused.',
-  z.strictObject({ ...problemFields, more: z.int().min(0).describe('how many further problems there are') }),
+  'The body of every error response.',
+  z.strictObject({ ...problemFields, more: z.int().min(0).describe('Number of further problems.') }),
   {
     code: 'QUILT_CONSOLE_REQUEST',
     message: 'body.factor must be at most 100',
-    hint: 'POST /api/v1/orders in /api/v1/openapi.json says what is allowed',
+    hint: 'see POST /api/v1/orders in /api/v1/openapi.json for the allowed values',
     line: null,
     column: null,
     key: 'body.factor',
@@ -30,7 +30,7 @@ export const refusal = named(
   },
 );
 
-/** What each status of a refusal means, here and in the description. */
+/** The meaning of each error status, used in hints and in the OpenAPI document. */
 export const REFUSED = {
   400: 'The request is not what the schema allows; `key` names the field.',
   401: 'No session, or a token or code that is wrong, used or too old.',

@@ -1,4 +1,4 @@
-// Who looks and what they may do: login, session, orders to the swarm.
+// Schemas of login, sessions and operator commands.
 
 import { z } from 'zod';
 import { flag, named, nullable, text } from '../../../node/report/schemas/builders.ts';
@@ -7,49 +7,50 @@ import { request } from './request.ts';
 
 export const loginRequest = request(
   'LoginRequest',
-  'A code from the terminal, the part of the link behind the #.',
-  z.strictObject({ code: z.string().min(1).max(200).describe("an operator's code is good once, a reader's until it expires") }),
+  'A login code: the part after the # in the link that the terminal prints.',
+  z.strictObject({
+    code: z.string().min(1).max(200).describe('An operator code is valid once; a read-only code is valid until it expires.'),
+  }),
   { code: 'q0V9yq3r4nS7mZ1bX8cLtK2d' },
 );
 
-export const nothing = request('Nothing', 'No fields: {}.', z.strictObject({}), {});
+export const nothing = request('Nothing', 'An empty object.', z.strictObject({}), {});
 
-export const isDone = named(
-  'IsDone',
-  'It was done, and there is nothing to tell.',
-  z.strictObject({ ok: z.literal(true).describe('always true') }),
-  {
-    ok: true,
-  },
-);
+export const isDone = named('IsDone', 'The request succeeded.', z.strictObject({ ok: z.literal(true).describe('Always true.') }), {
+  ok: true,
+});
 
 export const sessionView = named(
   'SessionView',
-  'Who is looking, at what.',
+  'The current session and its permissions.',
   z.strictObject({
-    protocol: z.literal(1).describe('version of this API'),
-    version: text('version of the program'),
+    protocol: z.literal(1).describe('API version.'),
+    version: text('Version of quilt-swarm.'),
     mode: z
       .enum(['watch', 'catapult'])
-      .describe('watch: a running swarm, with a ticket or inside a run. catapult: no swarm yet; scenarios can be planned and started here'),
-    swarmId: nullable(text('null = not known')),
-    canSteer: flag("the console holds the operator's key, and this session may use it"),
-    canStart: flag('this session may edit and start scenarios on this machine'),
-    canShare: flag('this session may make links that only read'),
+      .describe(
+        'watch: the console is attached to one swarm, by a ticket or from inside a run. catapult: scenarios can be planned and started here.',
+      ),
+    swarmId: nullable(text('Swarm ID. Null if unknown.')),
+    canSteer: flag('Whether the console holds the operator key and this session may use it to control the run.'),
+    canStart: flag('Whether this session may edit and start scenarios on this machine.'),
+    canShare: flag('Whether this session may create read-only links.'),
     watchesBecause: z
       .enum(['link', 'key'])
       .nullable()
-      .describe("why it cannot steer: the link or token only reads, or this console has no operator's key; null = it can"),
+      .describe(
+        'The reason why the session cannot control the run. link: the link or token is read-only; key: the console has no operator key. Null if it can.',
+      ),
   }),
   { protocol: 1, version: '0.1.0', mode: 'catapult', swarmId: null, canSteer: true, canStart: true, canShare: true, watchesBecause: null },
 );
 
 export const done = named(
   'Done',
-  'It was done.',
+  'The action succeeded.',
   z.strictObject({
-    command: text('the command that does the same in a terminal'),
-    faultId: text('of the order break: the `id` among `faults` of the state').optional(),
+    command: text('The equivalent command line.'),
+    faultId: text('For a break command: the `id` of the injection in `faults` of the state.').optional(),
   }),
   {
     command: 'quilt-swarm run my-service.yaml -n 2',
@@ -61,41 +62,49 @@ const forRun = z
   .min(1)
   .max(200)
   .optional()
-  .describe('the run that is meant: refused when the console watches another by now; left out = the one that it watches');
+  .describe('The intended run. The command is rejected if the console is watching a different run. Defaults to the watched run.');
 
 const word = z.string().min(1).max(200);
 
 export const orderRequest = request(
   'OrderRequest',
-  'An order to the running swarm, signed with the key that the console holds; or, before there is a run, to what makes it.',
+  'An operator command for the running swarm, which the console signs with its key, or for the process that is starting a run.',
   z.discriminatedUnion('order', [
     z.strictObject({
-      order: z.literal('interrupt').describe('ends what this console started last, as Ctrl-C in its terminal: also before it has a run'),
+      order: z
+        .literal('interrupt')
+        .describe('Sends the equivalent of Ctrl-C to the process that this console started last, even before it has a run.'),
     }),
     z.strictObject({
-      order: z.literal('stop').describe('ends the run'),
+      order: z.literal('stop').describe('Ends the run.'),
       runId: forRun,
-      mode: z.enum(['drain', 'now']).describe('drain: endpoints leave as they would; now: they are cut off'),
+      mode: z.enum(['drain', 'now']).describe('drain: endpoints leave gracefully; now: they are disconnected immediately.'),
     }),
     z.strictObject({
-      order: z.literal('scale').describe('changes the load while it runs'),
+      order: z.literal('scale').describe('Changes the load during the run.'),
       runId: forRun,
-      group: z.string().min(1).max(200).describe('name of an endpoint group; * = all'),
-      factor: z.number().min(0).max(FACTOR_MAX).describe('of the planned load, of the whole swarm: 1 = as planned, 0.5 = half of it'),
+      group: z.string().min(1).max(200).describe('Group name, or * for all groups.'),
+      factor: z
+        .number()
+        .min(0)
+        .max(FACTOR_MAX)
+        .describe('Factor applied to the planned load of the whole swarm: 1 is as planned, 0.5 is half.'),
     }),
     z.strictObject({
-      order: z.literal('break').describe('applies a fault now, whatever the steady state is; what the hosts did is in the state'),
+      order: z
+        .literal('break')
+        .describe('Injects a fault immediately, regardless of the steady state. The live state reports the outcome.'),
       runId: forRun,
-      fault: word.describe('a fault of the scenario, which takes none of the other fields; or a fault type'),
-      options: z.string().min(1).max(4096).optional().describe('what a scenario has under the key of the type, as YAML or JSON text'),
-      for: word.optional().describe('then it is healed: 30s'),
-      where: z.record(word, word).optional().describe('labels that a host must have'),
-      pick: word.optional().describe('how many of those: one, all, 2, 50%'),
+      fault: word.describe('A fault type, or the name of a scenario fault. A scenario fault accepts no further options.'),
+      options: z.string().min(1).max(4096).optional().describe('Options of the fault type as in a scenario, as YAML or JSON text.'),
+      for: word.optional().describe('Duration after which the fault is healed, such as 30s.'),
+      where: z.record(word, word).optional().describe('Labels that a host must have.'),
+      pick: word.optional().describe('Number of matching hosts to affect, such as one, all, 2 or 50%.'),
     }),
     z.strictObject({
-      order: z.literal('heal').describe('ends faults now; the timetable goes on'),
+      order: z.literal('heal').describe('Heals active faults immediately. The fault schedule continues.'),
       runId: forRun,
-      fault: word.optional().describe('its name; left out = all'),
+      fault: word.optional().describe('Fault name. Defaults to all faults.'),
     }),
   ]),
   { order: 'stop', mode: 'drain' },
@@ -106,21 +115,23 @@ export const orderRequest = request(
 
 export const watchRequest = request(
   'WatchRequest',
-  'Which run is watched, by everybody who looks at this console, where two go on.',
+  'Selects which of two concurrent runs all viewers of this console watch.',
   z.strictObject({
     run: z
       .enum(['own', 'newest'])
-      .describe('own: the one that this console started last, until that is over and another begins; newest: whoever started it'),
+      .describe(
+        'own: the run that this console started last, until it has ended and another begins; newest: the most recently started run.',
+      ),
   }),
   { run: 'own' },
 );
 
 export const shareView = named(
   'ShareView',
-  'A link that only reads.',
+  'A read-only link.',
   z.strictObject({
-    link: text('for a browser; good as often as it is used, until it expires'),
-    command: text('the command that makes one in a terminal'),
+    link: text('A login link for browsers, reusable until it expires.'),
+    command: text('The equivalent command line.'),
   }),
   { link: 'http://127.0.0.1:7717/login#q0V9yq3r4nS7mZ1bX8cLtK2d', command: 'quilt-swarm console --share' },
 );

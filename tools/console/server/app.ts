@@ -1,8 +1,7 @@
-// The console's HTTP server: the built page, the API that page and scripts use (routes.ts is its table), and the live
-// socket. On loopback only, unless its owner says otherwise (console.ts). Every answer carries a policy that lets the
-// page load nothing from elsewhere and run nothing that is written into it; who asks and whether they may come from
-// there is visitor.ts. Whatever is refused below /api is answered in one shape (schemas/problems.ts), also what the
-// server's own parts refuse.
+// The console's HTTP server: it serves the built page, the API (routes.ts) and the live WebSocket, on loopback unless
+// configured otherwise. Every response carries a Content Security Policy that forbids external resources and inline
+// scripts. visitor.ts authenticates requests and checks their origin. All API errors, including Fastify's, use the
+// format in schemas/problems.ts.
 
 import { existsSync } from 'node:fs';
 import fastifyCookie from '@fastify/cookie';
@@ -20,23 +19,23 @@ import { API } from './routes.ts';
 import { createGuards, type Guards } from './visitor.ts';
 
 export interface ConsoleInit extends Omit<ApiContext, 'description' | 'isSecure'> {
-  /** Where `npm run build` put the page. */
+  /** Folder of the page that `npm run build` builds. */
   readonly pageFolder: string;
   readonly feed: Pick<LiveFeed, 'watch'>;
-  /** Hosts, beside the one listened on, under which browsers may come. */
+  /** Additional host names that browsers may use to reach the server. */
   readonly hosts: readonly string[];
   readonly tls: { readonly cert: string; readonly key: string } | null;
-  /** Calls back once after about `ms`; the answer cancels it. */
+  /** Calls `callback` once after about `ms`, and returns a function that cancels it. */
   readonly after: (ms: number, callback: () => void) => () => void;
 }
 
 const BODY_BYTES_MAX = 512 * 1024;
 const WATCHERS_MAX = 64;
-/** A browser that has this much waiting does not keep up. */
+/** Messages are dropped for a browser with more than this many bytes buffered. */
 const BEHIND_BYTES_MAX = 8 * 1024 * 1024;
-/** Browsers are given this long to take what was sent last. */
+/** Time that browsers have to receive the last messages at shutdown. */
 const CLOSE_MS_MAX = 500;
-/** Close code of RFC 6455, 7.4.1: the server goes away. */
+/** The "going away" close code (RFC 6455, 7.4.1). */
 const GOING_AWAY = 1001;
 
 const POLICY = [
@@ -74,8 +73,8 @@ export async function createConsole(init: ConsoleInit): Promise<ConsoleServer> {
   app.addHook('onRequest', async (request, reply) => {
     for (const [name, value] of Object.entries(HEADERS)) reply.header(name, value);
     if (guards.isOwn(request.headers, request.method !== 'GET' && request.method !== 'HEAD')) return;
-    const hint = 'scripts send a token and need no Origin; other names of this host go to --host';
-    refuse(reply, [{ code: 'QUILT_CONSOLE_ORIGIN', message: 'not from here', hint }], 403);
+    const hint = 'scripts should send a token, which needs no Origin header; allow other host names with --host';
+    refuse(reply, [{ code: 'QUILT_CONSOLE_ORIGIN', message: 'the Host or Origin of this request is not allowed', hint }], 403);
   });
   ownRefusals(app);
   const description = (): object => describeApi(API, init.version);
@@ -91,7 +90,7 @@ export async function createConsole(init: ConsoleInit): Promise<ConsoleServer> {
   };
 }
 
-/** Politely, so that what was sent last arrives; not for long, so that an open page keeps nobody. */
+/** Closes the sockets gracefully so that the last messages arrive, then terminates them so that an open page cannot delay the exit. */
 async function closeSockets(sockets: WebSocketServer, after: ConsoleInit['after']): Promise<void> {
   const open = [...sockets.clients];
   sockets.close();
@@ -107,13 +106,13 @@ async function closeSockets(sockets: WebSocketServer, after: ConsoleInit['after'
   for (const socket of open) socket.terminate();
 }
 
-/** What Fastify and its plugins refuse, in the shape of everything that is refused. */
+/** Converts the errors of Fastify and its plugins to the API's error format. */
 function ownRefusals(app: FastifyInstance): void {
   app.setNotFoundHandler(async (request, reply) => {
     const [path = ''] = request.url.split('?');
     return refuse(
       reply,
-      [{ code: 'QUILT_CONSOLE_ROUTE', message: `there is no ${request.method} ${path}`, hint: '/api/v1/openapi.json' }],
+      [{ code: 'QUILT_CONSOLE_ROUTE', message: `no such route: ${request.method} ${path}`, hint: '/api/v1/openapi.json' }],
       404,
     );
   });
@@ -129,7 +128,7 @@ async function pageRoutes(app: FastifyInstance, { pageFolder, nextLink }: Consol
   app.get('/login.js', (_request, reply) => reply.type('text/javascript; charset=utf-8').send(LOGIN_SCRIPT));
   app.get('/login.css', (_request, reply) => reply.type('text/css; charset=utf-8').send(LOGIN_STYLE));
   if (!existsSync(pageFolder)) {
-    app.get('/', (_request, reply) => reply.code(503).type('text/plain').send('the page is not built: npm run build'));
+    app.get('/', (_request, reply) => reply.code(503).type('text/plain').send('the page is not built: run npm run build'));
     return;
   }
   await app.register(fastifyStatic, { root: pageFolder, index: false, immutable: false, cacheControl: false });
@@ -140,7 +139,7 @@ async function pageRoutes(app: FastifyInstance, { pageFolder, nextLink }: Consol
 }
 
 function liveSocket(app: FastifyInstance, { feed, tls }: ConsoleInit, { isOwn, visitorOf }: Guards): WebSocketServer {
-  // Each socket packs for itself: on loopback that would be most of the work, and spare nothing.
+  // Compression is per socket. On loopback it would dominate the CPU time and gain nothing.
   const perMessageDeflate = tls === null ? false : { threshold: 4096 };
   const sockets = new WebSocketServer({ noServer: true, perMessageDeflate, maxPayload: 1024 });
   app.server.on('upgrade', (request, socket, head) => {
@@ -151,8 +150,16 @@ function liveSocket(app: FastifyInstance, { feed, tls }: ConsoleInit, { isOwn, v
       return;
     }
     const problem = isWanted
-      ? ({ code: 'QUILT_CONSOLE_FULL', message: `${WATCHERS_MAX} watch already`, hint: 'close a page, or ask /api/v1/status' } as const)
-      : ({ code: 'QUILT_CONSOLE_LOGIN', message: 'no session or token, or not from here', hint: 'the socket is /api/v1/live' } as const);
+      ? ({
+          code: 'QUILT_CONSOLE_FULL',
+          message: `the limit of ${WATCHERS_MAX} live connections is reached`,
+          hint: 'close a page, or poll /api/v1/status',
+        } as const)
+      : ({
+          code: 'QUILT_CONSOLE_LOGIN',
+          message: 'no valid session or token, or the Host or Origin is not allowed',
+          hint: 'the socket is /api/v1/live',
+        } as const);
     const body = JSON.stringify(refusalOf(problem));
     const status = isWanted ? '503 Service Unavailable' : '403 Forbidden';
     const headers = `content-type: application/json; charset=utf-8\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close`;

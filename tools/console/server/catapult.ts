@@ -1,7 +1,7 @@
-// Plans and runs of the folder that the console was started in, as the commands make them. A scenario's text is parsed
-// and never executed here; a run is a process of `quilt-swarm run` or `launch` of its own (started-run.ts), which goes
-// on when the console is closed. What costs money is started only by who saw what it costs. What lies in the folder is
-// scenario-folder.ts, what ran in it run-list.ts.
+// The Catapult backend: plans and starts the scenarios in the console's folder. Scenarios are only parsed here; each
+// run is a separate `quilt-swarm run` or `launch` process (started-run.ts) that outlives the console. A launch that
+// costs money starts only if the user has accepted its cost. See scenario-folder.ts for the files and run-list.ts for
+// stored runs.
 
 import { realpathSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -52,28 +52,28 @@ export interface Catapult extends ScenarioFolder, NewFiles, Pick<RunList, 'runs'
   plan(question: PlanQuestion): Promise<PlanView>;
   clouds(): Promise<readonly CloudRow[]>;
   start(request: StartRequest): Promise<Result<Done>>;
-  /** How a run of the list was started. */
+  /** Returns the arguments with which a stored run was started. */
   again(id: string): Promise<Result<AgainView>>;
-  /** The same once more. */
+  /** Repeats a stored run. */
   startAgain(id: string, agreedUsd: number | undefined): Promise<Result<Done>>;
-  /** What is to be told of the run that is watched; null = nothing that its own swarm or report does not tell. */
+  /** Returns the process state of the watched run, or null if it adds nothing to the swarm's state or report. */
   started(): StartedView | null;
-  /** What this console started last, whatever came after it; null = nothing. */
+  /** Returns the process that this console started last, even if a newer run exists, or null if there is none. */
   startedHere(): StartedView | null;
-  /** Folder of the run that is watched, once it is there; null while there is none. */
+  /** Returns the folder of the watched run, or null if it does not exist yet. */
   runFolder(): string | null;
-  /** Another one from now on, where two go on. */
+  /** Selects which of two concurrent runs is watched. */
   watch(run: WatchRequest['run']): Result<IsDone>;
   isRunning(): boolean;
-  /** As Ctrl-C in the terminal of what was started; null when nothing runs. */
+  /** Sends the equivalent of Ctrl-C to the started process. Returns null if none is running. */
   interrupt(): Done | null;
 }
 
-const BUSY: Problem = { code: 'QUILT_CONSOLE_BUSY', message: 'a run of this console is going on', hint: 'stop it first' };
+const BUSY: Problem = { code: 'QUILT_CONSOLE_BUSY', message: 'a run started by this console is still in progress', hint: 'stop it first' };
 const NOT_OWN: Problem = {
   code: 'QUILT_NO_RUN',
-  message: 'there is no run that this console started',
-  hint: 'GET /api/v1/run tells of it as soon as there is one',
+  message: 'this console has not started a run',
+  hint: 'GET /api/v1/run returns the run as soon as there is one',
 };
 const NO_MACHINES: MachinesPlan = { on: [], cost: null, problems: [] };
 
@@ -94,7 +94,7 @@ function requestOf(record: StartedRecord): StartRequest {
   };
 }
 
-/** A line that only the load as a whole added (total) is none that anybody could go to. */
+/** Removes the position of a problem in the lines that the `total` override appended, because the editor does not show them. */
 const inText = (text: string) => {
   const lines = text.replace(/\n+$/, '').split('\n').length;
   return (problem: ProblemView): ProblemView => ((problem.line ?? 0) > lines ? { ...problem, line: null, column: null } : problem);
@@ -107,10 +107,7 @@ export function createCatapult(folder: string): Catapult {
   const run = createStartedRun(root);
   const { inside } = files;
 
-  /**
-   * What a launch of this would be refused for, and cost; nothing of both for a local run. Fails where the scenario
-   * cannot be run at all.
-   */
+  /** Returns the cost and the problems of a launch; a local run has neither. Fails if the scenario is invalid. */
   const weigh = async ({ path, version, variables, machines, total }: StartRequest, beyond?: BeyondForm): Promise<Result<MachinesPlan>> => {
     const source = files.source(path, version);
     if (!source.ok) return source;
@@ -124,7 +121,7 @@ export function createCatapult(folder: string): Catapult {
     return ok((await planOnMachines({ scenario, plan: makePlan(scenario) }, machines, beyond)).machines);
   };
 
-  /** `all`: the verb and what is after it. */
+  /** `all` is the command name followed by its arguments. */
   const begin = async (request: StartRequest, all: readonly string[], beyond?: BeyondForm): Promise<Result<Done>> => {
     if (run.isRunning()) return fail(BUSY);
     const weighed = await weigh(request, beyond);
@@ -134,7 +131,7 @@ export function createCatapult(folder: string): Catapult {
       return fail(...problems.map(({ code, message, hint }) => ({ code: code as Problem['code'], message, hint: hint ?? '' })));
     const refused = cost === null ? null : disagreement(cost, request.agreedUsd);
     if (refused !== null) return fail(refused);
-    // It was asked for in the meantime too.
+    // Another request may have started a run in the meantime.
     if (run.isRunning()) return fail(BUSY);
     const [verb = 'run', ...rest] = all;
     const agreed = verb === 'launch' ? ['--yes'] : [];

@@ -1,5 +1,5 @@
-// Rows of the API's table for the folder that the console was started in: its scenarios, plans and runs. A console that
-// watches a ticket or a run has no folder, and says so.
+// API routes for the scenarios, plans and runs in the console's folder. They return an error if the console is attached
+// to a ticket or a single run.
 
 import { z } from 'zod';
 import { fail, ok, type Result } from '../../../node/base/errors.ts';
@@ -27,16 +27,16 @@ import { lastStarted } from './last-started.ts';
 import { type ApiContext, type RouteRow, route } from './route.ts';
 import { versionOf } from './scenario-folder.ts';
 
-/** The largest file in Base64, and what stands around it. */
+/** The largest file in Base64, plus the surrounding JSON. */
 const FILE_BODY_BYTES_MAX = Math.ceil((FILE_BYTES_MAX * 4) / 3) + 16 * 1024;
 
 const NO_FOLDER = fail({
   code: 'QUILT_CONSOLE_WATCHES',
-  message: 'this console watches one swarm',
-  hint: 'quilt-swarm console without a ticket or run folder has scenarios and runs',
+  message: 'this console is attached to a single swarm',
+  hint: 'to manage scenarios and runs, start quilt-swarm console without a ticket or run folder',
 });
 
-/** Hands the folder to `use`, where there is one. */
+/** Calls `use` with the Catapult backend, or fails if the console has none. */
 export function inFolder<T>(
   { catapult }: ApiContext,
   use: (catapult: Catapult) => Result<T> | Promise<Result<T>>,

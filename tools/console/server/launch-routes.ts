@@ -1,6 +1,5 @@
-// Rows of the API's table for what costs money, and for starting a run of the list once more. What a browser says of
-// machines is words for `launch`: their number and length are bounded in the schema, their meaning is checked where
-// `launch` checks it.
+// API routes for cloud providers and for repeating a stored run. Instance specifications are passed to `launch` as
+// arguments: the schema limits their number and length, and `launch` validates their meaning.
 
 import { ok } from '../../../node/base/errors.ts';
 import { againView, runId } from '../schemas/folder.ts';
