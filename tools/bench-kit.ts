@@ -1,39 +1,39 @@
-// What every benchmark shares: the shape of its result, the sentence about the machine, and the final JSON line.
-// A figure is compared with a baseline measured in the same run on the same machine, so that the ratio means something
-// where the figure alone does not. Whether a figure reaches its goal is a fact in the line, not an exit code.
+// Shared benchmark helpers: the result type, the machine description and the final JSON line. Each result is compared
+// with a baseline from the same run and machine, so the ratio is meaningful where the absolute value is not. Whether
+// the goal was reached is reported in the line, not in the exit code.
 
 import { readFileSync } from 'node:fs';
 import { arch, availableParallelism, cpus, freemem, loadavg, platform, release, totalmem } from 'node:os';
 
 export interface BenchOptions {
-  /** Under 30 seconds, with a coarser figure. */
+  /** Finishes in under 30 seconds, with a less precise result. */
   quick: boolean;
 }
 
 export interface BenchResult {
   figure: number;
   unit: string;
-  /** The same quantity from the thing compared with, in this run; null when there is nothing fair to compare with. */
+  /** The same quantity for the reference implementation in this run, or null if there is no fair comparison. */
   baseline: number | null;
-  /** What is to be reached, in `unit`, or as a ratio to the baseline when `reachIs` says so. */
+  /** The goal, in `unit`, or as a ratio to the baseline if `reachIs` is 'ratio'. */
   reach: number;
   reachIs?: 'figure' | 'ratio';
   better: 'higher' | 'lower';
 }
 
-/** A file of tools/bench/. */
+/** The exports of a file in tools/bench/. */
 export interface BenchModule {
-  /** One line for the list: what is measured, against what. */
+  /** One-line description of what is measured, and against what. */
   about: string;
-  /** How long the whole benchmark may take, when 20 minutes are too few; beyond this it hangs. */
+  /** Time limit for the benchmark, if it needs more than 20 minutes. Beyond it, the benchmark counts as hung. */
   minutesMax?: number;
   bench: (options: BenchOptions) => Promise<BenchResult>;
 }
 
-/** USER_HZ of every Linux that Node runs on. */
+/** USER_HZ on every Linux that Node supports. */
 const TICKS_PER_S = 100;
 
-/** CPU seconds, user and system, that a process has used so far (proc(5), stat). */
+/** Returns the user and system CPU seconds that a process has used (proc(5), stat). */
 export function cpuSecondsOf(pid: number): number {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
@@ -42,7 +42,7 @@ export function cpuSecondsOf(pid: number): number {
 
 const gibibyte = 1024 ** 3;
 
-/** One sentence on the machine, its load included: a busy machine makes every figure worse than it is. */
+/** Describes the machine, including its load average, because a busy machine worsens every result. */
 export function describeMachine(): string {
   const memory = `${(totalmem() / gibibyte).toFixed(0)} GiB (${(freemem() / gibibyte).toFixed(0)} free)`;
   const model = cpus()[0]?.model.trim() || 'unknown model';
@@ -52,12 +52,12 @@ export function describeMachine(): string {
   return `${availableParallelism()} cores (${model}), ${memory}, ${platform()} ${release()} ${arch()}, Node ${process.version}, load ${load}`;
 }
 
-/** Four significant digits: more would pretend a precision that a shared machine does not have. */
+/** Rounds to four significant digits, because a shared machine gives no more precision. */
 function rounded(value: number): number {
   return Number(value.toPrecision(4));
 }
 
-/** The final line. A figure that is not a finite number means that nothing was measured, and throws. */
+/** Returns the final JSON line. Throws if the result is not finite, which means that nothing was measured. */
 export function resultLine(name: string, result: BenchResult): string {
   const { figure, unit, baseline, reach, better } = result;
   if (!Number.isFinite(figure)) throw new Error(`${name} measured ${figure} ${unit}`);
@@ -75,7 +75,7 @@ export function resultLine(name: string, result: BenchResult): string {
   });
 }
 
-/** The value below which the given share (0..1) of the values lies: nearest rank, no interpolation. */
+/** Returns the quantile at `fraction` (0 to 1), by nearest rank without interpolation. */
 export function quantile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((one, other) => one - other);
   return sorted[Math.min(sorted.length - 1, Math.max(0, Math.ceil(share * sorted.length) - 1))] ?? Number.NaN;

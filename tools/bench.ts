@@ -1,7 +1,9 @@
-// `npm run bench` lists the benchmarks; `npm run bench -- NAME... [--quick]` runs them, each in a process of its own,
-// so that neither heap nor open sockets of one reach the next. A benchmark is one file of tools/bench/ that exports
-// what bench-kit.ts calls a BenchModule. Exit code 0 when everything asked for was measured, whatever the figures; 1
-// when a benchmark failed, hung or measured nothing; 104 for a name or flag that does not exist.
+// `npm run bench` lists the benchmarks, and `npm run bench -- NAME... [--quick]` runs them, each in a separate process
+// so that they share no heap or sockets. A benchmark is a file in tools/bench/ that exports a BenchModule
+// (bench-helpers.ts).
+//
+// Exit codes: 0 if everything was measured, whatever the results; 1 if a benchmark failed, hung or measured nothing;
+// 104 for an unknown name or flag.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
@@ -14,7 +16,8 @@ import { type BenchModule, describeMachine, resultLine } from './bench-kit.ts';
 
 const folderUrl = new URL('bench/', import.meta.url);
 /**
- * Quick ones promise 30 s; the rest is for a busy machine. Beyond this it hangs, e.g. on a socket that nobody closed.
+ * Time limits after which a benchmark counts as hung, for example on an unclosed socket. Quick runs take 30 s, plus a
+ * margin for a busy machine.
  */
 const minutesMax = { quick: 2, full: 20 } as const;
 
@@ -38,9 +41,7 @@ async function list(names: readonly string[]): Promise<number> {
   return EXIT.pass;
 }
 
-/**
- * The child's part: one benchmark in this process. Leaves the process to end by itself, so that a leak shows as a hang.
- */
+/** Runs one benchmark in this child process. The process must exit on its own, so that a leak shows up as a hang. */
 async function runHere(name: string, quick: boolean): Promise<number> {
   const { about, bench } = await load(name);
   out(`${name}: ${about}${quick ? ' (quick)' : ''}`);
@@ -50,7 +51,7 @@ async function runHere(name: string, quick: boolean): Promise<number> {
   return EXIT.pass;
 }
 
-/** The parent's part: whether the benchmark's process ended well and in time. */
+/** Runs a benchmark in a child process. Returns whether it succeeded in time. */
 async function isMeasured(name: string, quick: boolean): Promise<boolean> {
   const args = [fileURLToPath(import.meta.url), '--here', name, ...(quick ? ['--quick'] : [])];
   const minutes = quick ? minutesMax.quick : ((await load(name)).minutesMax ?? minutesMax.full);
@@ -59,7 +60,7 @@ async function isMeasured(name: string, quick: boolean): Promise<boolean> {
     timeout: minutes * 60_000,
     killSignal: 'SIGKILL',
   });
-  if (signal !== null) err(`${name}: ended by ${signal}, after ${minutes} minutes at the latest`);
+  if (signal !== null) err(`${name}: killed by ${signal}; the time limit is ${minutes} minutes`);
   return status === 0;
 }
 
@@ -71,7 +72,7 @@ async function main(): Promise<number> {
   const names = benchNames();
   const unknown = positionals.filter((name) => !names.includes(name));
   if (unknown.length > 0) {
-    err(`no such benchmark: ${unknown.join(', ')}; there are: ${names.join(', ')}`);
+    err(`no such benchmark: ${unknown.join(', ')}; available: ${names.join(', ')}`);
     return EXIT.badConfiguration;
   }
   const [first] = positionals;

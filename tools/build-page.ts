@@ -1,5 +1,5 @@
-// Builds the console's page (tools/console/page) into a folder with Vite: `npm run build` does it beside the bundles,
-// `quilt-swarm console` from its sources when there is no page yet. The built page loads nothing from anywhere else.
+// Builds the console's web page (tools/console/page) with Vite. `npm run build` runs it with the bundles, and
+// `quilt-swarm console` runs it on demand when started from the sources. The built page loads no external resources.
 
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -9,7 +9,7 @@ import { build } from 'vite';
 const configPath = fileURLToPath(new URL('./console/vite.config.ts', import.meta.url));
 
 export async function buildPage(outFolder: string): Promise<void> {
-  // Vite would take a relative folder as one beside the page.
+  // Vite would resolve a relative folder against the page's root.
   await build({ configFile: configPath, logLevel: 'warn', build: { outDir: resolve(outFolder), emptyOutDir: true } });
   if (!existsSync(join(outFolder, 'index.html'))) throw new Error(`the page was not built into ${outFolder}`);
 }

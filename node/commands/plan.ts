@@ -1,6 +1,6 @@
-// `quilt-swarm plan FILE`: what would run where, without running: totals, the load curve, the share of each of N equal
-// nodes by the same assign() that a swarm uses, and whether their cores suffice. With --json everything, shards
-// included. Exit 113 when a shard has no place, 104 when a host of --scout refuses a fault.
+// `quilt-swarm plan FILE`: previews a run without starting it: totals, the load curve, each node's allocation (by the
+// same assign() that a swarm uses), and whether the cores suffice. --json includes the shards. Exits with 113 if a
+// shard cannot be placed, or 104 if a --scout host rejects a fault.
 
 import { Command } from 'commander';
 import { openFilesMax } from '../adapters/open-files.ts';
@@ -39,8 +39,8 @@ interface Flags extends MachineFlags, LayoutFlags {
 
 const NO_INSTANCES: Problem = {
   code: 'QUILT_COMMITTEE',
-  message: '--committee and --seed-on belong to a launch, and this plan has no instances',
-  hint: 'name the load instances with --on or --mix',
+  message: '--committee and --seed-on only apply to a launch, and this plan has no instances',
+  hint: 'specify the load instances with --on or --mix',
 };
 
 async function plan(file: string, flags: Flags): Promise<void> {
@@ -67,7 +67,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
   if (!placed.ok) return finishWithProblems(placed.problems);
   const planned = { scenario, plan: placed.value.plan };
   const { nodes, unplaceable, owners, machines, layout, cost } = placed.value;
-  for (const { message } of await foreignMachines(layout?.requests ?? [])) err(`launch from here refuses this: ${message}`);
+  for (const { message } of await foreignMachines(layout?.requests ?? [])) err(`a launch from this computer would fail: ${message}`);
   const unsized = flags.cores === undefined ? unsizedTypes(machines) : [];
   if (unsized.length > 0) err(`${unsizedText(unsized)}, so this plan assumes as many as this machine has; set it with --cores`);
   const targets = targetsOf(scenario);
@@ -94,7 +94,7 @@ async function plan(file: string, flags: Flags): Promise<void> {
     if (faults !== undefined) for (const line of ['', ...renderFaultPlan(faults.plan)]) tell(line);
     if (held !== null) for (const line of ['', ...heldLines(held)]) tell(line);
     if (cost !== null && layout !== null)
-      for (const line of ['', `machines    ${wordsOf(machines)}`, ...layoutLines(layout), ...costLines(cost)]) tell(line);
+      for (const line of ['', `instances   ${wordsOf(machines)}`, ...layoutLines(layout), ...costLines(cost)]) tell(line);
   }
   if (faults !== undefined && faults.problems.length > 0) finishWithProblems(faults.problems);
   else if (unplaceable.length > 0) finish('capacityNeverReached');

@@ -1,6 +1,6 @@
-// `quilt-swarm prices`: what machines cost by the tables that estimates use, and how old they are. With --refresh a
-// vendor is asked: for its public price list where it has one, which needs no account, and for what spot machines cost
-// today where there are credentials. Spot prices are kept for a week, the others until newer ones are there.
+// `quilt-swarm prices`: shows the price tables that estimates use, and their age. --refresh downloads a provider's
+// public price list, which needs no account, and current spot prices if there are credentials. Spot prices are cached
+// for a week, and the others until newer ones exist.
 
 import { Command } from 'commander';
 import type { PriceTable, RegionPrice } from '../../bootstrap/prices/table.ts';
@@ -47,34 +47,34 @@ function ageOf(asOf: string): string {
 
 function tellRegion(table: PriceTable, place: RegionPrice, spotDays: ReadonlyMap<string, string>): void {
   const { region, asOf, egressUsdPerGB, addressUsdPerHour, diskUsdPerGBMonth } = place;
-  const disk = diskUsdPerGBMonth === undefined ? '' : `, disk ${diskUsdPerGBMonth} USD a GB and month`;
+  const disk = diskUsdPerGBMonth === undefined ? '' : `, disk ${diskUsdPerGBMonth} USD per GB-month`;
   const age = asOf === undefined ? '' : `, as of ${ageOf(asOf)}`;
-  tell(`  ${region}: traffic ${egressUsdPerGB} USD a GB, public address ${addressUsdPerHour} USD an hour${disk}${age}`);
+  tell(`  ${region}: traffic ${egressUsdPerGB} USD per GB, public address ${addressUsdPerHour} USD per hour${disk}${age}`);
   const machines = table.machines.filter((each) => each.region === region);
   for (const { machineType, vcpus, onDemandUsdPerHour, spotUsdPerHour } of machines.filter(({ isNamedOnly }) => !isNamedOnly)) {
     const day = spotDays.get(`${table.provider} ${region} ${machineType}`);
     const spot = spotUsdPerHour === undefined ? '' : `, spot at most ${spotUsdPerHour}${day === undefined ? '' : ` (read ${day})`}`;
-    tell(`    ${machineType.padEnd(18)} ${vcpus} cores  ${onDemandUsdPerHour} USD an hour${spot}`);
+    tell(`    ${machineType.padEnd(18)} ${vcpus} cores  ${onDemandUsdPerHour} USD per hour${spot}`);
   }
   const others = machines.filter(({ isNamedOnly }) => isNamedOnly).length;
-  if (others > 0) tell(`    and ${others} more that --on may name: all are in --json`);
+  if (others > 0) tell(`    and ${others} more that --on accepts; --json lists all`);
 }
 
-/** One of both is enough: the public list, or spot prices. What is missing then is told. */
+/** Succeeds if either the public list or the spot prices could be read, and warns about the other. */
 async function refreshPlace(text: string): Promise<readonly Problem[]> {
   const [, cloud, region] = /^([a-z][a-z0-9-]*):([A-Za-z0-9._-]+)$/.exec(text) ?? [];
   const table = currentPrices().get(cloud ?? '');
   if (cloud === undefined || region === undefined || table === undefined || table.isOwn)
-    return [placeProblem(`there is no price table for ${text}`, 'CLOUD:REGION as in `quilt-swarm prices`')];
+    return [placeProblem(`there is no price table for ${text}`, 'use CLOUD:REGION as listed by `quilt-swarm prices`')];
   const type = await loadCloudType(cloud);
   if (!type.ok) return type.problems;
   const { publicPrices } = type.value;
   if (publicPrices === undefined) {
-    const message = `${cloud} tells its prices to nobody without an account`;
-    return [placeProblem(message, `its table comes with the program, and is of ${table.asOf}`)];
+    const message = `${cloud} publishes no price list that can be read without an account`;
+    return [placeProblem(message, `its table is bundled with the program and dates from ${table.asOf}`)];
   }
   reachVendors();
-  err(`reading the public price list of ${text}: some hundred megabytes, which may take minutes`);
+  err(`reading the public price list of ${text}: several hundred megabytes, which may take minutes`);
   const listed = await publicPrices({ environment: environmentVariable }, region);
   if (listed.ok) keepList({ cloud, region, prices: listed.value });
   else if (!table.regions.some((each) => each.region === region)) return listed.problems;
@@ -82,13 +82,13 @@ async function refreshPlace(text: string): Promise<readonly Problem[]> {
   if (spot.ok) keepSpotRows(spot.value);
   const failed = [listed, spot].flatMap((result) => (result.ok ? [] : result.problems));
   if (!listed.ok && !spot.ok) return failed;
-  for (const { message } of failed) err(`not read: ${message}`);
+  for (const { message } of failed) err(`not updated: ${message}`);
   return [];
 }
 
 const placeProblem = (message: string, hint: string): Problem => ({ code: 'QUILT_PRICE_PLACE', message, hint });
 
-/** Of the types that the table of this build has, in whatever region. */
+/** Fetches spot prices for the types that the bundled table has in any region. */
 async function spotRows({ cloud, region }: Place, table: PriceTable): Promise<Result<readonly SpotRow[]>> {
   const types = new Set(table.machines.filter(({ isNamedOnly }) => !isNamedOnly).map(({ machineType }) => machineType));
   const clouds = await openClouds([cloud]);

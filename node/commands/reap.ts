@@ -1,7 +1,7 @@
-// `quilt-swarm reap`: ends what launches left behind. Without arguments: every recorded launch whose time is over or
-// whose launcher died; with a run: that one, now. `--on CLOUD:REGION` asks a vendor for whatever carries our marks, so
-// it finds what no record on this computer names. A run within its time may be somebody's work: it is ended only when
-// it is named, or by `--all`. `--watch` does not stop looking (parts/reap-watch.ts).
+// `quilt-swarm reap`: terminates resources that launches left behind. By default it terminates every recorded run that
+// has expired or lost its launcher; with a run ID, that run immediately. `--on CLOUD:REGION` also scans a provider for
+// tagged resources without a local record. An unexpired run may be in use, so it is terminated only by ID or with
+// `--all`. `--watch` keeps scanning (reap-watch.ts).
 
 import { Command, Option } from 'commander';
 import type { FleetPlace } from '../../bootstrap/fleet-record.ts';
@@ -48,7 +48,7 @@ async function reap(runId: string | undefined, flags: Flags): Promise<void> {
 
 const sayJson = (event: ReapEvent): void => out(JSON.stringify({ at: new Date(wallNowMs()).toISOString(), ...event }));
 
-/** Null when there is no such run, which is told. */
+/** Returns null, after printing the problem, if the run is unknown. */
 async function reapNamed(runId: string, places: readonly FleetPlace[], say: Say): Promise<readonly Problem[] | null> {
   const journals = openJournals();
   const { records, problems } = journals.read();
@@ -78,11 +78,11 @@ async function reapLeft(places: readonly FleetPlace[], { all, yes }: Flags, say:
   return [...look.problems, ...left];
 }
 
-/** What `--all` means beside runs whose time is over: launched from this folder, or at a place that was named. */
+/** The unexpired runs that `--all` covers: those launched from this folder, or found in a named region. */
 const isMeant = ({ record, seenAt }: LeftRun): boolean =>
   seenAt.length > 0 || record?.launcher === undefined || record.launcher.folder === process.cwd();
 
-/** All at once. Answers what could not be ended. */
+/** Terminates the runs concurrently. Returns the problems with whatever remains. */
 async function endAll(runs: readonly LeftRun[], say: Say): Promise<readonly Problem[]> {
   const journals = openJournals();
   const left = await Promise.all(
@@ -95,10 +95,10 @@ async function endAll(runs: readonly LeftRun[], say: Say): Promise<readonly Prob
   return left.flat();
 }
 
-/** Where nobody can be asked, `--all` was the answer. */
+/** Without a terminal, `--all` counts as the confirmation. */
 async function agrees(runs: readonly LeftRun[]): Promise<boolean> {
   const names = runs.map(({ runId }) => runId).join(', ');
-  const answer = await askLine(`within their time, and not launched from here: ${names}. End them all the same? [y/N] `);
+  const answer = await askLine(`these runs have not expired and were not launched from here: ${names}. Terminate them anyway? [y/N] `);
   return answer === null || /^y(es)?$/i.test(answer.trim());
 }
 
@@ -108,18 +108,18 @@ async function watch(places: readonly FleetPlace[], { every, json }: Flags): Pro
   onSignals(() => stop.abort());
   const journals = openJournals();
   const where = [`launches recorded in ${journals.folders.join(' or ')}`, ...places.map(placeWords)];
-  if (!json) tell(`looking every ${formatDuration(every)} at ${where.join(', ')}`);
+  if (!json) tell(`scanning every ${formatDuration(every)}: ${where.join(', ')}`);
   const say = json ? sayJson : tellChanges();
   const watching = watchRuns({ places, everyMs: every, journals, open: openClouds, wallNowMs, sleep, say }, stop.signal);
-  // What is being ended now is found again by whoever looks next.
+  // An interrupted teardown is picked up by the next scan.
   await Promise.race([watching, stopped]);
   finish('pass');
 }
 
-/** Runs and places that are remembered; those that are forgotten are told once more. */
+/** Maximum number of remembered states. After a reset, each state is printed once more. */
 const STATES_MAX = 10_000;
 
-/** A log of what happened: what is as it was at the last look is not said again. */
+/** Logs only changes: a state that is the same as at the last scan is not printed again. */
 function tellChanges(): Say {
   const states = new Map<string, string>();
   return (event) => {
@@ -138,16 +138,20 @@ function placeOf(text: string): FleetPlace | null {
   return cloud === undefined || region === undefined ? null : { cloud, region };
 }
 
-const WRONG_PLACE: Problem = { code: 'QUILT_REAP_PLACE', message: '--on of reap is CLOUD:REGION', hint: 'for example aws:us-east-1' };
+const WRONG_PLACE: Problem = {
+  code: 'QUILT_REAP_PLACE',
+  message: '--on must have the form CLOUD:REGION',
+  hint: 'for example aws:us-east-1',
+};
 const WATCHES_ALL: Problem = {
   code: 'QUILT_REAP_WATCH',
-  message: '--watch ends every run that is past its time, and no other',
-  hint: 'leave the run and --all away, or leave --watch away',
+  message: '--watch terminates all expired runs and no others',
+  hint: 'omit the run ID and --all, or omit --watch',
 };
 const unknownRun = (runId: string, recorded: string, folders: readonly string[]): Problem => ({
   code: 'QUILT_REAP_RUN',
   message: `no launch of run ${runId} is recorded here`,
-  hint: `${recorded === '' ? `nothing is recorded in ${folders.join(' or ')}` : `recorded: ${recorded}`}; with --on CLOUD:REGION a vendor is asked all the same`,
+  hint: `${recorded === '' ? `nothing is recorded in ${folders.join(' or ')}` : `recorded: ${recorded}`}; add --on CLOUD:REGION to search a provider anyway`,
 });
 
 export function command(): Command {

@@ -1,6 +1,6 @@
-// `quilt-swarm report [FOLDER|STORE]`: the summary of a run, made again from the windows of its run folder
-// (rebuild-report.ts) or of its artifact store (stored-report.ts), and shown as the run itself showed it. Its
-// analysis is written as a page, and as files for other tools (report-files.ts).
+// `quilt-swarm report [FOLDER|STORE]`: rebuilds a run's summary from the windows in its run folder (rebuild-report.ts)
+// or artifact store (stored-report.ts), and prints it as the run did. It also writes the analysis as an HTML page and
+// in formats for other tools (report-files.ts).
 
 import { Command } from 'commander';
 import { err, out } from '../adapters/terminal.ts';
@@ -46,7 +46,7 @@ interface Flags extends OpenFlags, SourceFlags {
   readonly color: boolean;
 }
 
-/** Nobody has judged it yet, and without facts it would look like one that lost its coordinator. */
+/** An active run has no metadata yet, so it would be mistaken for one that lost its coordinator. */
 const isGoing = async (folder: string): Promise<boolean> => (await localTarget(folder).ask({ ask: 'status' })).ok;
 
 async function report(folder: string | undefined, flags: Flags): Promise<void> {
@@ -57,7 +57,7 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   const chosen = folder ?? latestRun();
   if (chosen === null) {
     return finishWithProblems([
-      { code: 'QUILT_NO_RUN', message: 'there is no run here', hint: 'name a run folder, or start one: quilt-swarm run' },
+      { code: 'QUILT_NO_RUN', message: 'there is no run here', hint: 'specify a run folder, or start a run with quilt-swarm run' },
     ]);
   }
   const sources = await openSources(flags);
@@ -70,10 +70,10 @@ async function report(folder: string | undefined, flags: Flags): Promise<void> {
   if (!rebuilt.ok) return finishWithProblems(rebuilt.problems);
   const { summary, aggregate, factsFlaw, t0SwarmMs, plannedAt, details, watched, windowsResumed } = rebuilt.value;
   if (factsFlaw !== null && !flags.timeline && (await isGoing(chosen))) {
-    const hint = 'quilt-swarm status shows it; --timeline what it has measured so far';
-    return finishWithProblems([{ code: 'QUILT_RUN_GOING', message: `the run of ${chosen} is still going`, hint }]);
+    const hint = 'use quilt-swarm status to watch it, or --timeline for its metrics so far';
+    return finishWithProblems([{ code: 'QUILT_RUN_GOING', message: `the run in ${chosen} is still active`, hint }]);
   }
-  if (windowsResumed > 0) err(`${formatCount(windowsResumed)} windows are taken from a checkpoint: --raw reads them again`);
+  if (windowsResumed > 0) err(`${formatCount(windowsResumed)} windows were loaded from a checkpoint; use --raw to read them again`);
   for (const { text } of flawsOf(rebuilt.value)) err(text);
   if (flags.timeline) out(JSON.stringify(timelineReport(aggregate, t0SwarmMs, {}, plannedAt)));
   else show(summary, flags);

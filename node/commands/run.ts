@@ -1,7 +1,6 @@
-// `quilt-swarm run SCENARIO`: a swarm of N nodes on this machine, one run, and everything gone at the end. Nothing here
-// is special to one machine: the seed in this process is what `quilt-swarm seed` starts, the others are what
-// `quilt-swarm join` starts anywhere. Validates first; Ctrl-C once drains and still prints the summary, twice stops now.
-// The exit code is the verdict's.
+// `quilt-swarm run SCENARIO`: starts a swarm on this machine, executes one run and shuts the swarm down. The seed in
+// this process is the same as `quilt-swarm seed`, and the other nodes are `quilt-swarm join` processes. The first
+// Ctrl-C drains and still prints the summary, and the second stops immediately. The verdict determines the exit code.
 
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -65,11 +64,11 @@ interface CheckedRun extends LocalRun {
   readonly hosts: readonly KnownHost[];
 }
 
-/** The ticket outlives the run's own limit by this much. */
+/** Extra validity of the ticket beyond the run's time limit. */
 const TICKET_SLACK_MS = 600_000;
-/** Nodes that were told to end are given this long, twice, before they are killed. */
+/** Time that nodes get to exit, twice over, before they are killed. */
 const END_MS_MAX = 5_000;
-/** On one machine nobody else needs to reach the nodes. */
+/** Nodes on a single machine need not be reachable from outside. */
 const LISTEN = '/ip4/127.0.0.1/tcp/0';
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
@@ -83,7 +82,7 @@ async function runScenario(file: string, written: WrittenFlags, extras: Extras, 
   return runPrepared({ file, words, extras, prepared: prepared.value, conduct }, written);
 }
 
-/** Makes the swarm on this machine, and hands it to `conduct`. */
+/** Starts the swarm on this machine and passes it to `drive`. */
 export async function runPrepared(local: LocalRun, written: WrittenFlags): Promise<void> {
   const { file, prepared } = local;
   const refused = isAddress(file) ? await refusalOf(prepared) : null;
@@ -93,14 +92,14 @@ export async function runPrepared(local: LocalRun, written: WrittenFlags): Promi
   if (!hosts.ok) return finishWithProblems(hosts.problems);
   const tooSmall = tooSmallProblem(prepared, { nodes: flags.nodes, cores: machineCores() / flags.nodes });
   if (tooSmall !== null) {
-    // Whoever reads JSON has an object of every run that ended with this code.
+    // With --json, every run that exits with this code prints an object.
     if (flags.json === true) showSummary(null, tooSmall.message, { json: true, color: false });
     return finishWithProblems([tooSmall], 'capacityNeverReached');
   }
   return runSwarm({ ...local, prepared: cutForNodes(prepared, flags.nodes), flags, hosts: hosts.value });
 }
 
-/** Then the nodes must be able to elect another. */
+/** If so, the nodes must be able to elect a new coordinator. */
 const losesCoordinator = ({ scenario }: PreparedRun): boolean =>
   scenario.timetable?.faults.some(({ actor }) => actor === 'coordinator') === true;
 
@@ -143,7 +142,7 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
     return dropRunFolder(folder);
   }
   if (ended !== undefined) {
-    errLines(`${ended.name} ended before it had joined:\n${ended.output().trimEnd()}`);
+    errLines(`${ended.name} exited before it joined:\n${ended.output().trimEnd()}`);
     seed.value.node.signal('now');
     await Promise.all([endChildren(), seed.value.exited]);
     dropRunFolder(folder);
@@ -155,16 +154,19 @@ async function runSwarm({ file, words, flags, extras, prepared, hosts, conduct }
   if (outputs.value?.scrape != null && !flags.quiet) err(metricsText(outputs.value.scrape.url, flags.metricsListen?.port === 0, folder));
   const made = madeNodes(children, scouts, seed.value.node, join(folder, RUN_FILES.nodes, 'seed'), flags);
   finish(await conduct({ seed: seed.value, prepared, folder, flags, made }));
-  if (isAddress(file)) err(`this run as a scenario file: ${join(folder, RUN_FILES.scenario)}`);
+  if (isAddress(file)) err(`the scenario of this run is saved in ${join(folder, RUN_FILES.scenario)}`);
 }
 
-/** Somebody's first run: half a minute of refusals says no more than one. A scenario may have its reasons. */
+/**
+ * Fails fast for a URL run whose target refuses connections, instead of collecting errors for 30 seconds. A scenario
+ * file is not checked, because it may expect that.
+ */
 async function refusalOf({ scenario }: PreparedRun): Promise<Problem | null> {
   const place = targetsOf(scenario).find((target) => !target.endsWith('*')) ?? '';
   const isOverTcp = scenario.groups.every(({ type }) => type !== 'sip');
   if (!isOverTcp || !(await isRefused(hostOf(place), Number(place.slice(place.lastIndexOf(':') + 1))))) return null;
-  const hint = 'start the service, or give another address; quilt-swarm target starts a test server';
-  return { code: 'QUILT_TARGET_REFUSED', message: `nothing listens at ${place}: connection refused`, hint };
+  const hint = 'start the service or use another address; quilt-swarm target starts a test server';
+  return { code: 'QUILT_TARGET_REFUSED', message: `nothing is listening at ${place}: connection refused`, hint };
 }
 
 function startNodes(folder: string, flags: Flags, extras: Extras, { plan }: PreparedRun): ChildNodes {
@@ -193,7 +195,7 @@ function startScouts(folder: string, flags: Flags, hosts: readonly KnownHost[]):
 }
 
 const metricsText = (url: string, isAnyPort: boolean, runFolder: string): string =>
-  `metrics at ${url}, the nodes' ${isAnyPort ? `as ${join(runFolder, RUN_FILES.nodes)}/*/output.log says` : 'on the ports after it'}`;
+  `metrics at ${url}; the nodes use ${isAnyPort ? `the ports in ${join(runFolder, RUN_FILES.nodes)}/*/output.log` : 'the following ports'}`;
 
 function madeNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProcess, seedFolder: string, { artifacts }: Flags): MadeNodes {
   let isEnding = false;
@@ -201,7 +203,8 @@ function madeNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProcess, 
     stopMsMax: END_MS_MAX,
     share: (bundleHash) => children.share(seedFolder, bundleHash),
     watch(say, giveUp) {
-      // Once the swarm has formed, it notices a lost node itself. Until then it would wait for that node in vain.
+      // Once the swarm has formed, it detects a lost node itself. Before that, it would wait for the node until the
+      // timeout.
       for (const { name, exited, output } of children.nodes) {
         void exited.then((how) => {
           if (isEnding || seed.status().phase !== 'forming') return;
@@ -213,8 +216,8 @@ function madeNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProcess, 
     },
     async end({ phase, interrupts }) {
       isEnding = true;
-      // Nodes of a sealed run leave by themselves, with their evidence sent; others would wait for a coordinator that is
-      // gone.
+      // Nodes of a sealed run exit on their own after uploading their artifacts. Otherwise they would wait for a
+      // coordinator that is gone.
       const uploadMs = artifacts === undefined || interrupts > 1 ? 0 : UPLOAD_MS_MAX;
       const graceMs = phase === 'sealed' && interrupts <= 2 ? END_MS_MAX + uploadMs : 0;
       await Promise.all([children.end(graceMs), scouts.end(Math.min(graceMs, END_MS_MAX))]);
@@ -228,7 +231,7 @@ function madeNodes(children: ChildNodes, scouts: ChildNodes, seed: NodeProcess, 
   };
 }
 
-/** `words`: what was typed after the verb, for the run folder. */
+/** `argv` holds the arguments after the command name, which are recorded in the run folder. */
 export function command(words: readonly string[] = []): Command {
   const runs = new Command('run')
     .description('run a load test on this machine')

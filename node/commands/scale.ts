@@ -1,6 +1,6 @@
-// `quilt-swarm scale GROUP AMOUNT`: more or fewer endpoints while a run lasts. AMOUNT is a factor on the planned curve
-// (2, 0.5), or a change of what is in force now (+10%, -10%). It takes effect a few seconds ahead, at the same moment
-// of swarm time on every node, so that the sum stays exact.
+// `quilt-swarm scale GROUP AMOUNT`: changes the number of endpoints during a run. AMOUNT is a multiplier of the planned
+// load (2, 0.5) or a change to the current load (+10%, -10%). It takes effect a few seconds later, at the same swarm
+// time on every node, so that the total stays exact.
 
 import { Command, InvalidArgumentError } from 'commander';
 import { err } from '../adapters/terminal.ts';
@@ -19,7 +19,7 @@ interface Flags {
 }
 
 const FACTOR_MAX = 100;
-/** Every node must have heard of the order by then; the log spreads in well under a second. */
+/** Every node must have received the command by then. The log replicates in well under a second. */
 const AHEAD_S_DEFAULT = 3;
 
 function amountArgument(text: string): Amount {
@@ -37,14 +37,14 @@ function secondsArgument(text: string): number {
   return seconds;
 }
 
-/** Problem: QUILT_NO_GROUP. */
+/** Returns QUILT_NO_GROUP if the run has no such group. */
 export function unknownGroup({ board }: StatusView, group: string): Problem | null {
   const groups = board.groups.map((each) => each.group);
   if (group === '*' || groups.includes(group)) return null;
   return { code: 'QUILT_NO_GROUP', message: `the run has no group '${group}'`, hint: suggestion(group, [...groups, '*']) };
 }
 
-/** Factor in force for the group: the last order that names it or all. */
+/** Returns the group's current factor, from the last command for it or for all groups. */
 function factorNow(status: StatusView, group: string): number {
   const last = status.scales.filter((scale) => scale.group === group || scale.group === '*' || group === '*').at(-1);
   return last?.factor ?? 1;
@@ -61,7 +61,11 @@ async function scale(group: string, amount: Amount, where: string | undefined, f
     const unknown = unknownGroup(status, group);
     if (unknown !== null) return fail(unknown);
     if (status.phase !== 'running' || status.sinceT0Ms === null) {
-      return fail({ code: 'QUILT_NOT_RUNNING', message: `the run is ${status.phase}`, hint: 'load can be scaled while it runs' });
+      return fail({
+        code: 'QUILT_NOT_RUNNING',
+        message: `the run is ${status.phase}`,
+        hint: 'load can be scaled only while the run is running',
+      });
     }
     if (status.silentMs !== undefined) return fail(cutOff(status.silentMs));
     factor = factorOf(amount, factorNow(status, group));
@@ -83,7 +87,7 @@ export function command(): Command {
     .action(scale);
 }
 
-/** `-20%` would look like a flag. */
+/** Commander would parse `-20%` as a flag. */
 const protect = (argument: string): string => (/^-\d+(?:\.\d+)?%$/.test(argument) ? ` ${argument}` : argument);
 
 export const run = (argv: readonly string[]): Promise<number> => runCommand(command(), argv.map(protect));

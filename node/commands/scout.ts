@@ -1,6 +1,7 @@
-// `quilt-swarm scout TICKET`: this host of the system under test is measured for one run, and broken as far as its
-// `scout.yaml` allows. The node carries no load, never votes and listens nowhere. It first heals what an earlier scout
-// left, and does not join when it cannot: the swarm takes a scout's return for the word that its host is whole.
+// `quilt-swarm scout TICKET`: monitors a host of the system under test for one run, and injects the faults that its
+// `scout.yaml` allows. The node generates no load, never votes and opens no port. It first heals whatever an earlier
+// scout left, and does not join if that fails, because the swarm takes a scout's return as proof that its host is
+// healed.
 
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -33,7 +34,7 @@ function sayOutcome(what: string, { is, ...told }: Outcome, touched: readonly st
   for (const line of deedLines(what, { state: is, touched, why: '', commands: [], ...told })) err(line);
 }
 
-/** False when something is still broken, or nobody can know. */
+/** Returns false if a fault remains or the journal cannot be read. */
 async function maybeHeal(journal: string | undefined): Promise<boolean> {
   const leftovers = await healHostLeftovers(journal);
   if (!leftovers.ok) {
@@ -42,17 +43,17 @@ async function maybeHeal(journal: string | undefined): Promise<boolean> {
   }
   for (const { name, runId, touched, outcome } of leftovers.value) sayOutcome(`${name}, left by run ${runId}`, outcome, touched);
   if (leftovers.value.every(({ outcome }) => outcome.is !== 'stuck')) return true;
-  err('no scout joins from a host that is still broken');
+  err('the scout cannot join while this host has unhealed faults');
   finish('faultNotReverted');
   return false;
 }
 
-/** Who sits at the host, or reads its journal afterwards, sees what was done to it. */
+/** Wraps the executor to log every fault, for anyone who watches the host or reads its system log later. */
 const aloud = (hands: Hands, onStuck: () => void): Hands => ({
   refusal: (fault, surroundings) => hands.refusal(fault, surroundings),
   carryOut(task, tell) {
     const { name, text, forMs } = task.fault;
-    err(`${name} is coming${forMs === 0 ? '' : `, for ${formatDuration(forMs)}`}: ${text}`);
+    err(`injecting ${name}${forMs === 0 ? '' : ` for ${formatDuration(forMs)}`}: ${text}`);
     hands.carryOut(task, (outcome, atMs) => {
       tell(outcome, atMs);
       sayOutcome(name, outcome);
@@ -66,7 +67,7 @@ const aloud = (hands: Hands, onStuck: () => void): Hands => ({
 
 async function scout(argument: string | undefined, flags: Flags): Promise<void> {
   const ticket = readTicket(await ticketArgument(argument, flags.withParent === true), 'scout');
-  // Before any complaint: after a reboot the ticket may well have expired.
+  // Heal before reporting any input error, because the ticket may have expired during a reboot.
   if (!(await maybeHeal(flags.journal))) return;
   const host = readHost(flags.allow, flags.label);
   if (!ticket.ok || !host.ok) return finishWithProblems([ticket, host].flatMap((each) => (each.ok ? [] : each.problems)));

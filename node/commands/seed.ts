@@ -1,6 +1,6 @@
-// `quilt-swarm seed`: makes a swarm - key, operator key, ticket - and serves as its first node. The ticket is the one
-// line on standard output; everything else goes to standard error. With --scenario the run is submitted at once and
-// starts when the expected nodes are there.
+// `quilt-swarm seed`: creates a swarm (swarm key, operator key and ticket) and runs as its first node. The ticket is
+// the only line on standard output; everything else goes to standard error. With --scenario, the run is submitted
+// immediately and starts when the expected nodes have joined.
 
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -80,7 +80,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
     artifacts: artifacts.value,
     outputs: outputs.value,
   });
-  // Where nothing ran, a folder that nobody asked for, with keys in it, would only be found again by accident.
+  // If nothing ran, delete an automatically created folder, so that its keys are not left lying around.
   const dropFolder = (): void => {
     if (flags.data === undefined) rmSync(folder, { recursive: true, force: true });
   };
@@ -100,17 +100,17 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   finish(await gate.value(exit, runFolder));
 }
 
-/** Problem: QUILT_DATA_FOLDER. */
+/** Fails with QUILT_DATA_FOLDER. */
 function takeFolder(folder: string): Result<null> {
   try {
     makeFolder(folder, 0o700);
   } catch (error) {
-    const message = `cannot make the data folder ${folder}: ${(error as Error).message}`;
-    return fail({ code: 'QUILT_DATA_FOLDER', message, hint: 'give another one with --data' });
+    const message = `cannot create the data folder ${folder}: ${(error as Error).message}`;
+    return fail({ code: 'QUILT_DATA_FOLDER', message, hint: 'choose another folder with --data' });
   }
   if (!existsSync(join(folder, RUN_FILES.operatorKey))) return ok(null);
-  const message = `${folder} belongs to another swarm already: its operator key is there`;
-  return fail({ code: 'QUILT_DATA_FOLDER', message, hint: 'a seed makes a new swarm: give it a folder of its own with --data' });
+  const message = `${folder} already belongs to another swarm: it contains an operator key`;
+  return fail({ code: 'QUILT_DATA_FOLDER', message, hint: 'a seed creates a new swarm, so give it a new folder with --data' });
 }
 
 export function command(): Command {

@@ -1,6 +1,6 @@
-// `quilt-swarm size SCENARIO --up-to LOAD`: the highest load at which the thresholds hold, searched in one run of a swarm
-// on this machine, of nodes that join, or of rented ones. It overloads the target on purpose, so the bound has no default.
-// Steps are told on standard error; the answer goes to standard output, and as size.json and size.html into the run folder.
+// `quilt-swarm size SCENARIO --up-to LOAD`: finds the highest load that passes the thresholds, in a single run on local
+// nodes, joined nodes or cloud instances. It overloads the target on purpose, so the upper limit has no default. Steps
+// go to standard error. The result goes to standard output, and to size.json and size.html in the run folder.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -64,7 +64,7 @@ async function tell(search: PreparedSearch, { steps, ending, split, left }: Sear
   try {
     writeFileSync(join(folder, 'size.json'), `${json}\n`);
     writeFileSync(join(folder, 'size.html'), sizePage(sizing));
-    if (!flags.quiet) err(`the page: ${join(folder, 'size.html')}`);
+    if (!flags.quiet) err(`report: ${join(folder, 'size.html')}`);
   } catch (error) {
     err(`the result could not be written: ${(error as Error).message}`);
   }
@@ -81,11 +81,11 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
   const priced = flags.mix.length === 0 ? null : await machinesAt(search.run, flags.mix);
   if (priced?.ok === false) return finishWithProblems(priced.problems);
   const say = (text: string): void => (flags.quiet ? undefined : err(text));
-  // Who starts this folder's run again gets the scenario as it was written.
+  // Repeating the run from this folder uses the scenario as written.
   const words = [file, ...Object.entries(flags.variable).flatMap(([name, value]) => ['-e', `${name}=${value}`])];
   const conduct = async (init: ConductInit): Promise<ExitName> => {
     say(
-      `searching from ${rules.from} up to ${loadText(rules.upTo, unit)}, each on ${rules.holdS} steady seconds; Ctrl-C gives what is known`,
+      `searching from ${rules.from} up to ${loadText(rules.upTo, unit)}, with ${rules.holdS} steady seconds per step; Ctrl-C prints the results so far`,
     );
     return tell(search, await conductSearch(init, search, say), init.folder, flags);
   };
@@ -93,7 +93,8 @@ async function size(file: string, flags: Flags, extras: Extras): Promise<void> {
   if (flags.expectNodes !== undefined) return runJoined(planned, flags.expectNodes, flags);
   const { plan } = stretched(search.run, rules.upTo / rules.from);
   if (flags.on.length === 0) return runPrepared(planned, { ...flags, nodes: flags.nodes ?? nodesFor(plan) });
-  // Here --mix only says where to price the answer; and no machine is of use without the search in this process.
+  // Here --mix only selects the regions for the estimate. The instances are useless without the search in this process,
+  // so there is no committee.
   const launchFlags = { ...flags, mix: [], committee: 0, onCoordinatorLoss: 'terminate' } as const;
   return launch(file, launchFlags, extras, [...words, ...launchWords(flags)], { ...planned, atMost: { scenario: search.highest, plan } });
 }
@@ -109,7 +110,7 @@ function launchWords({ on, host, meshPort, bundlePort, image, maxCost, reserveAd
 
 const OF_A_LAUNCH = ['--on', '--host', '--mesh-port', '--bundle-port', '--image', '--reserve-addresses', '--max-cost', '--yes'];
 const OF_THIS_MACHINE = ['--nodes', '--workers', '--scout'];
-/** Flags that only some swarms have, with the flags that choose those swarms. */
+/** Flags that apply to only one kind of swarm, with the flags that select that kind. */
 const ONLY_WITH: Readonly<Record<string, readonly string[]>> = {
   ...Object.fromEntries(OF_A_LAUNCH.map((flag) => [flag, ['--on']])),
   '--listen': ['--expect-nodes'],
@@ -118,15 +119,15 @@ const ONLY_WITH: Readonly<Record<string, readonly string[]>> = {
 };
 const NOT_WITH: Readonly<Record<string, readonly string[]>> = { '--expect-nodes': [...OF_THIS_MACHINE, '--on'], '--on': OF_THIS_MACHINE };
 
-/** Of what was typed: the environment may hold settings for other verbs. */
+/** Checks only the command line, because the environment may hold settings for other commands. */
 function swarmProblems(verb: Command): Problem[] {
   const typed = verb.options.filter((option) => verb.getOptionValueSource(option.attributeName()) === 'cli').map(({ long }) => long ?? '');
   const isTyped = (flag: string): boolean => typed.includes(flag);
-  const hint = 'the nodes are on this machine (--nodes), or join (--expect-nodes), or are rented (--on)';
+  const hint = 'nodes either run on this machine (--nodes), join (--expect-nodes) or are cloud instances (--on)';
   return typed
     .flatMap((flag) => [
       ...(ONLY_WITH[flag]?.some(isTyped) === false ? [`${flag} needs ${ONLY_WITH[flag].join(' or ')}`] : []),
-      ...(NOT_WITH[flag] ?? []).filter(isTyped).map((other) => `${other} does not go with ${flag}`),
+      ...(NOT_WITH[flag] ?? []).filter(isTyped).map((other) => `${other} cannot be combined with ${flag}`),
     ])
     .map((message) => ({ code: 'QUILT_SIZE', message, hint }));
 }
@@ -179,7 +180,7 @@ export function command(): Command {
     .action((file: string, own: Flags) => {
       const problems = swarmProblems(verb);
       if (problems.length > 0) return finishWithProblems(problems);
-      // What a run has beside these is as by default.
+      // The other flags of `run` and `launch` keep their defaults.
       const flags = { ...launches.opts(), ...runVerb().opts(), ...own };
       return startWith(flags, (extras) => size(file, flags, extras));
     });

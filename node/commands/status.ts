@@ -1,5 +1,5 @@
-// `quilt-swarm status`: what a running swarm is doing, asked from any of its nodes; --watch keeps asking. Of a run that
-// is over it says where the summary is.
+// `quilt-swarm status`: shows the status of a running swarm, queried through any of its nodes. --watch keeps polling.
+// For a finished run, it prints the stored summary.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -51,18 +51,18 @@ function show(status: StatusView, flags: Flags, style: Style): void {
   else write(`${statusLines(status, style).join('\n')}\n`);
 }
 
-/** The summary of a run that is over, when its folder has one. */
+/** Prints the summary of a finished run. Returns false if its folder has none. */
 function showFinished(folder: string | null, flags: Flags): boolean {
   if (folder === null) return false;
   const path = join(folder, flags.json ? RUN_FILES.summary : RUN_FILES.summaryText);
   if (!existsSync(path)) return false;
   const text = readFileSync(path, 'utf8');
-  // The folder may be somebody else's.
+  // Strip control characters, because the folder may be untrusted.
   write(flags.json ? text : text.split('\n').map(clean).join('\n'));
   return true;
 }
 
-/** The board in place, as `run` shows it, until the run is over; keys steer where the operator's key is at hand. */
+/** Shows the live dashboard, as `run` does, until the run ends. Keys control the run if the operator's key is available. */
 async function watchLive(target: ControlTarget, where: string | undefined, flags: Flags): Promise<Problem | null> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   let last: StatusView | null = null;
@@ -85,7 +85,7 @@ async function watchLive(target: ControlTarget, where: string | undefined, flags
     });
   };
   const stopKeys = listenToRunKeys({
-    // Orders name the run; before it is known no key does anything.
+    // Commands include the run ID, so keys have no effect until it is known.
     runId: () => last?.runId ?? '',
     give,
     status: () => last,

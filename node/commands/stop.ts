@@ -1,5 +1,5 @@
-// `quilt-swarm stop`: ends a run. Drains by default - endpoints leave politely, windows arrive, the summary is written;
-// --now takes no time for the endpoints. The exit code of the run is 105 then.
+// `quilt-swarm stop`: stops a run, which then exits with 105. By default it drains: endpoints leave gracefully, the
+// last windows arrive, and the summary is written. --now does not wait for the endpoints.
 
 import { Command } from 'commander';
 import { err } from '../adapters/terminal.ts';
@@ -22,8 +22,8 @@ async function stop(where: string | undefined, flags: Flags): Promise<void> {
   });
   if (!given.ok) return finishWithProblems(given.problems);
   const { runId, silentMs } = given.value;
-  err(`run ${runId}: told to ${mode === 'now' ? 'stop now' : 'drain and stop'}`);
-  if (silentMs !== undefined) err(`${silenceText(silentMs)}: the others stop when the order reaches them`);
+  err(`run ${runId}: requested to ${mode === 'now' ? 'stop now' : 'drain and stop'}`);
+  if (silentMs !== undefined) err(`${silenceText(silentMs)}: the other nodes stop when the command reaches them`);
 }
 
 export function command(): Command {

@@ -1,6 +1,6 @@
-// `quilt-swarm target`: a small conference service (HTTP, rooms over WebSocket, SIP, H.323) to try scenarios on and
-// to break. Its flags are the table in tools/target/options.ts. One line of JSON says where it answers. The service is
-// loaded only here, from a file of its own in a build, so that no node carries it.
+// `quilt-swarm target`: starts a small mock conferencing service (HTTP, WebSocket rooms, SIP, H.323) for trying
+// scenarios and faults, and prints its addresses as one JSON line. Its flags come from tools/target/options.ts. The
+// service is a separate file in a build and is loaded only here.
 
 import { Command, Option } from 'commander';
 import { checkOptions, FIELDS } from '../../tools/target/options.ts';
@@ -10,13 +10,13 @@ import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
 const options = FIELDS.map((field) => {
   const option = new Option(`--${field.flag} <${'min' in field ? 'number' : 'text'}>`, field.about);
   if ('choices' in field) option.choices(field.choices);
-  // An empty text would be zero.
+  // Number('') would be zero.
   else if ('min' in field) option.argParser((text) => (text.trim() === '' ? Number.NaN : Number(text)));
   if (field.initial !== null) option.default(field.initial);
   return { key: field.key, option };
 });
 
-/** Resolves with the first signal or, for who follows its parent, the end of standard input; `again` with the next. */
+/** `first` resolves at the first signal or, if requested, when standard input closes. `again` resolves at the next. */
 function endings(isWithParent: boolean): { first: Promise<void>; again: Promise<void> } {
   const first = Promise.withResolvers<void>();
   const again = Promise.withResolvers<void>();
@@ -43,9 +43,9 @@ async function serve(flags: Readonly<Record<string, unknown>>): Promise<void> {
   const { first, again } = endings(flags.exitOnStdinClose === true);
   const { url, wsUrl, sipPort, h323Port, gatekeeperPort } = target;
   out(JSON.stringify({ ready: true, url, wsUrl, sipPort, ...(h323Port !== null && { h323Port, gatekeeperPort }) }));
-  if (isTty()) err('Ctrl-C ends it');
+  if (isTty()) err('press Ctrl-C to stop');
   await first;
-  // Asked again it does not wait for requests in flight.
+  // A second signal skips waiting for requests in flight.
   await Promise.race([target.stop(), again]);
   finish('pass');
 }

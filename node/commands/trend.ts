@@ -1,5 +1,5 @@
-// `quilt-swarm trend [FOLDER|STORE]`: which build stepped, in which figure and by how much, over all runs of a scenario
-// (report/trend). The exit code says whether there were runs to look at; with --fail-within it is a gate.
+// `quilt-swarm trend [FOLDER|STORE]`: finds the builds at which a scenario's metrics changed, and by how much
+// (report/trend). The exit code only shows whether there were runs to analyze, unless --fail-within makes it a gate.
 
 import { Command } from 'commander';
 import { out } from '../adapters/terminal.ts';
@@ -30,16 +30,16 @@ interface Flags extends OpenFlags {
   readonly line?: boolean;
 }
 
-/** The search takes the square of it. */
+/** The search is quadratic in the number of runs. */
 const RUNS_MAX = 1000;
 
 function chosenRuns(where: string, all: readonly FoundRun[], { scenario, tag }: Flags): Result<readonly FoundRun[]> {
   const refuse = (holds: string, hint: string) => fail({ code: 'QUILT_NO_RUN', message: `${where} holds ${holds}`, hint });
-  if (all.length === 0) return refuse('no run with a summary', 'name a folder of run folders, or a store: dir:PATH, s3://BUCKET/PREFIX');
+  if (all.length === 0) return refuse('no run with a summary', 'specify a folder of run folders, or a store: dir:PATH, s3://BUCKET/PREFIX');
   const tagged = all.filter(({ summary }) => Object.entries(tag).every(([name, value]) => summary.run.tags[name] === value));
-  if (tagged.length === 0) return refuse('no run with these tags', 'a run gets them by quilt-swarm run --tag NAME=VALUE');
+  if (tagged.length === 0) return refuse('no run with these tags', 'tag runs with quilt-swarm run --tag NAME=VALUE');
   const byName = Map.groupBy(tagged, ({ summary }) => summary.run.scenario);
-  const hint = `name one with --scenario: ${[...byName.keys()].slice(0, 20).join(', ')}`;
+  const hint = `select one with --scenario: ${[...byName.keys()].slice(0, 20).join(', ')}`;
   if (scenario === undefined) return byName.size === 1 ? ok(tagged) : refuse(`runs of ${byName.size} scenarios`, hint);
   const named = byName.get(scenario);
   return named === undefined ? refuse(`no run of ${scenario}`, hint) : ok(named);

@@ -1,5 +1,6 @@
-// `quilt-swarm validate FILE...`: every problem of every file, each with line, key and hint, before anything starts.
-// Exit 104 when there is one. Of faults it shows the timetable. `--schema` prints the JSON Schema for editors instead.
+// `quilt-swarm validate FILE...`: lists every problem in the scenario files, each with its line, key and hint, and
+// exits with 104 if there is any. It also prints the fault schedule. `--schema` prints the JSON Schema for editors
+// instead.
 
 import { Command } from 'commander';
 import { editorSchemaText } from '../../scenarios/json-schema.ts';

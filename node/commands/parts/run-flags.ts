@@ -1,6 +1,6 @@
-// The flags of everything that starts a run: `run`, `seed` and `launch` alike. A new one is one more entry of `runFlags`:
-// the three verbs take it then, and whoever is handed RunFlags, as conduct-run.ts is, reads it by its name.
-// Precedence: defaults, then the scenario, then the environment, then flags; commander does the last two.
+// The flags shared by the commands that start a run: `run`, `seed` and `launch`. To add one, add an entry to
+// `runFlags`; all three commands then accept it, and it appears in `RunFlags`. Precedence, from lowest to highest:
+// defaults, the scenario, the environment, flags. Commander handles the last two.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { fail } from '../../base/errors.ts';
@@ -13,7 +13,7 @@ import { durationArgument, lengthOption, rateOption, usersOption, variableOption
 import { type OutputFlags, outputOptions } from './outputs.ts';
 import { type SummaryMode, summaryModeOption } from './run-report.ts';
 
-/** `Value` is what commander makes of it; it stands in the type alone. */
+/** `Value` is the type that Commander parses the flag into. It exists only at the type level. */
 interface Flag<Value> {
   readonly option: Option;
   readonly value?: Value;
@@ -22,7 +22,7 @@ const flag = <Value>(option: Option): Flag<Value> => ({ option });
 
 type Texts = Readonly<Record<string, string>>;
 
-/** By the names that commander gives them. */
+/** Keyed by Commander's attribute names. */
 export const runFlags = () => ({
   variable: flag<Texts>(variableOption().default({})),
   users: flag<number | undefined>(usersOption()),
@@ -55,7 +55,7 @@ type Table = ReturnType<typeof runFlags>;
 type RunFlagValues = { readonly [Name in keyof Table]: Table[Name] extends Flag<infer Value> ? Value : never };
 export interface RunFlags extends RunFlagValues, ArtifactFlags, ConsoleFlags, OutputFlags {}
 
-/** `about`: what a verb says differently of one. */
+/** `about` overrides the descriptions of individual flags for this command. */
 export function addRunFlags(command: Command, about: { readonly [Name in keyof Table]?: string } = {}): Command {
   for (const [name, { option }] of Object.entries(runFlags())) {
     option.description = about[name as keyof Table] ?? option.description;
@@ -77,7 +77,7 @@ function nodeLossArgument(text: string): NodeLossPolicy {
   throw new InvalidArgumentError('Expected reassign, fail or tolerate:P%.');
 }
 
-/** Says what is wrong with the flags by themselves, else starts, with what --with names at hand until that is done. */
+/** Validates the flags, then calls `start` with the --with extras staged until it finishes. */
 export async function startWith(flags: RunFlags, start: (extras: Extras) => Promise<void>): Promise<void> {
   const wrong = consoleProblems(flags);
   const extras = wrong.length > 0 ? fail(...wrong) : await openExtras(flags.with);

@@ -1,12 +1,13 @@
-// The gate of the verbs that run a scenario. Without its flags it lets every run through, and gate.ts is never loaded.
+// Returns the regression gate for commands that run a scenario. Without its flags, every run passes and gate.ts is not
+// loaded.
 
 import { fail, ok, type Result } from '../../base/errors.ts';
 import { hasBudget, type RunGate, type RunGateFlags } from './gate-flags.ts';
 
-/** `scenario`: its file; undefined for a seed that has none. */
+/** `scenario` is the scenario's path, or undefined for a seed without one. */
 export async function runGateOf(scenario: string | undefined, flags: RunGateFlags): Promise<Result<RunGate>> {
   if (flags.baseline === undefined && !hasBudget(flags)) return ok(async (exit) => exit);
   if (scenario === undefined)
-    return fail({ code: 'QUILT_BASELINE', message: 'this seed has no run to hold against a baseline', hint: 'add --scenario FILE' });
+    return fail({ code: 'QUILT_BASELINE', message: 'this seed has no run to compare with a baseline', hint: 'add --scenario FILE' });
   return (await import('./gate.ts')).openRunGate(scenario, flags);
 }

@@ -1,6 +1,6 @@
-// The summaries of all runs below a folder or in an artifact store. Only summaries are read, so that hundreds of runs take
-// moments; a run that has none, or a damaged one, is named and stops nothing. When it was ordered says
-// whether it is the newest.
+// Reads the summaries of all runs below a folder or in an artifact store. Only summaries are read, so hundreds of runs
+// load quickly. A run with a missing or damaged summary is reported and skipped, and its submission time shows whether
+// it is the newest.
 
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,11 +22,14 @@ import { isStoreAddress } from './stored-report.ts';
 type PastRun = FoundRun | UnreadRun;
 type Order = Pick<UnreadRun, 'scenario' | 'orderedWallMs'>;
 
-/** CI unpacks the runs of each build into a folder of its own. */
+/** Allows for CI systems that extract each build's runs into a separate folder. */
 const DEPTH_MAX = 4;
-const NO_SUMMARY = 'it has no summary: it is still going, or was killed';
+const NO_SUMMARY = 'it has no summary: it is still running or was killed';
 
-/** Null: not a summary of this version. Whatever a trend reads of it is tried here, where the file can still be named. */
+/**
+ * Returns null unless the file is a valid summary of this version. It reads every field that a trend uses, so that an
+ * error can name the file.
+ */
 function summaryIn(path: string): Summary | null {
   try {
     const summary = JSON.parse(readFileSync(path, 'utf8')) as Summary;
@@ -50,7 +53,7 @@ function readRun(where: string, path: string): PastRun {
 
 const manifestShape = z.object({ scenarioName: z.string(), submittedWallMs: z.number() });
 
-/** Null: no manifest is there. */
+/** Returns null if there is no manifest. */
 function orderIn(path: string): Order | null {
   try {
     const { scenarioName, submittedWallMs } = manifestShape.parse(JSON.parse(readFileSync(path, 'utf8')));
@@ -60,7 +63,7 @@ function orderIn(path: string): Order | null {
   }
 }
 
-/** Before there is a manifest, only the name that `runFolderName` gave tells the time. */
+/** Without a manifest, the time comes from the folder name (`runFolderName`). */
 function orderByName(folder: string): Order {
   const [, hour, minute, second] = /^(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)-/.exec(basename(folder)) ?? [];
   return hour === undefined ? {} : { orderedWallMs: Date.parse(`${hour}:${minute}:${second}Z`) || 0 };
@@ -69,8 +72,8 @@ function orderByName(folder: string): Order {
 /** Links, such as `latest`, are not followed. */
 function runsBelow(folder: string, depth: number): PastRun[] {
   const has = (name: string): boolean => existsSync(join(folder, name));
-  // Without its time, so that it is never the newest run.
-  if (has('size.json')) return [{ where: folder, why: 'a search for capacity' }];
+  // No time is set, so that it never counts as the newest run.
+  if (has('size.json')) return [{ where: folder, why: 'a capacity search' }];
   const ordered = orderIn(join(folder, RUN_FILES.manifest));
   if (ordered !== null || [RUN_FILES.summary, RUN_FILES.windows, RUN_FILES.started].some(has)) {
     const run = has(RUN_FILES.summary) ? readRun(folder, join(folder, RUN_FILES.summary)) : { where: folder, why: NO_SUMMARY };
@@ -87,7 +90,7 @@ function runsBelow(folder: string, depth: number): PastRun[] {
   }
 }
 
-/** What `read` makes of each node's copy of a file. One that cannot be unpacked is an Error. */
+/** Applies `read` to each node's copy of a file. Returns an Error if a copy cannot be decompressed. */
 async function storedCopies<T>(
   order: Pick<FetchOrder, 'store' | 'runId' | 'signal'>,
   name: string,
@@ -108,9 +111,9 @@ async function storedRun(store: ArtifactStore, runId: string, signal: AbortSigna
   const where = `${store.address}#${runId}`;
   const read = await storedCopies({ store, runId, signal }, RUN_FILES.summary, (path) => readRun(where, path));
   const copies: Result<readonly PastRun[]> =
-    read instanceof Error ? ok([{ where, why: `its summary cannot be unpacked: ${read.message}` }]) : read;
+    read instanceof Error ? ok([{ where, why: `its summary cannot be decompressed: ${read.message}` }]) : read;
   if (!copies.ok) return copies;
-  // A node that was cut off leaves a summary of its own.
+  // Prefer the swarm's summary, because a partitioned node writes its own.
   const judged = copies.value.findLast((copy) => 'summary' in copy && copy.summary.run.madeAloneBy === undefined);
   const run = judged ?? copies.value.at(-1) ?? { where, why: NO_SUMMARY };
   if ('summary' in run && run.summary.run.startedWallMs !== null) return ok(run);
@@ -135,7 +138,11 @@ async function runsIn(store: ArtifactStore): Promise<Result<readonly PastRun[]>>
 export async function readHistory(where: string, flags: OpenFlags): Promise<Result<readonly PastRun[]>> {
   const folder = where.replace(/^dir:/, '');
   if (!where.startsWith('s3:') && !(existsSync(folder) && statSync(folder).isDirectory()))
-    return fail({ code: 'QUILT_NO_RUN', message: `there is no folder ${folder}`, hint: 'name the folder that holds the run folders' });
+    return fail({
+      code: 'QUILT_NO_RUN',
+      message: `the folder ${folder} does not exist`,
+      hint: 'specify the folder that holds the run folders',
+    });
   if (!isStoreAddress(where)) return ok(runsBelow(where, 0));
   const opened = await openChosenStore({ ...flags, artifacts: where, artifactsEvery: 0 });
   if (!opened.ok || opened.value === undefined) return opened.ok ? fail() : opened;

@@ -1,5 +1,5 @@
-// SIPp's keys while a run lasts (tools/scoreboard/keys.ts): turned into the same signed orders that `scale` and `stop`
-// give, so that they hold for the whole swarm and stand in its log. Only where a person is at the terminal.
+// Handles SIPp-style keys during a run, on a terminal only. Each key becomes the same signed command that `scale` or
+// `stop` sends, so it applies to the whole swarm and is recorded in its log.
 
 import { actionsOf, createLoadControl, KEYS_HELP, type KeyAction } from '../../../tools/scoreboard/keys.ts';
 import { listenToKeys } from '../../adapters/keyboard.ts';
@@ -8,19 +8,16 @@ import type { StatusView } from '../../runtime/node-status.ts';
 
 export interface RunKeysInit {
   readonly runId: string | (() => string);
-  /** Signs the order and hands it to the swarm. */
+  /** Signs the command and submits it to the swarm. */
   readonly give: (order: Order) => void;
-  /** Null while nothing is known. */
+  /** Returns null while the status is unknown. */
   readonly status: () => StatusView | null;
-  /** What a signal would do: in raw mode Ctrl-C is a key. */
+  /** Handles Ctrl-C, which raw mode delivers as a key instead of a signal. */
   readonly interrupt: () => void;
   readonly say: (text: string) => void;
 }
 
-/**
- * Every node must have heard of a scale order before it takes effect; a second is many times what the log needs on one
- * machine.
- */
+/** Lead time, so that every node receives a scale command before it takes effect. On one machine, the log needs only a fraction of it. */
 const AHEAD_MS = 1500;
 
 export function listenToRunKeys({ runId: run, give, status, interrupt, say }: RunKeysInit): () => void {
@@ -36,7 +33,7 @@ export function listenToRunKeys({ runId: run, give, status, interrupt, say }: Ru
     say(load.isPaused() ? 'pausing; press p to resume' : `setting the load to ${Math.round(factor * 100)} % of the plan`);
   };
   const stop = (mode: 'drain' | 'now', key: string): void => {
-    // Before the start there is nothing to drain, and nobody to seal the run.
+    // Before the start there is nothing to drain, and no coordinator to seal the run.
     if ((status()?.phase ?? 'forming') === 'forming') return interrupt();
     give({ order: 'stop', runId: runIdNow(), mode, reason: `key ${key}` });
     say(mode === 'drain' ? 'draining: stopping the endpoints gracefully; press Q to stop now' : 'stopping now');

@@ -1,4 +1,4 @@
-// The outputs that write a file of rows, by name. They have a table of their own because the statistics thread starts them.
+// The outputs that write a file of rows, by name. They have a separate table because the statistics thread starts them.
 
 import { csv } from '../../outputs/csv.ts';
 import { json } from '../../outputs/json.ts';

@@ -19,7 +19,7 @@ export const summaryModeOption = (): Option =>
     .default('compact')
     .env('QUILT_SUMMARY_MODE');
 
-/** The content of summary.txt, which is always the full summary. */
+/** Returns the content of summary.txt, which is always the full summary. */
 export const summaryText = (summary: Summary): string =>
   `${renderSummary(summary, { color: false, columns: FILE_COLUMNS, isEndless: true }).join('\n')}\n`;
 

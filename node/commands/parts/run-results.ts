@@ -1,6 +1,6 @@
-// What a run came to, and itself by the second, from its folder: as it was written at its end (stored-run.ts) or, where
-// all of its processes were killed and nobody is left to judge it, made of its windows as `report` does. That takes a
-// while for a long run, and both are asked for together: the last one that was made is kept.
+// Loads a run's report and timeline from its folder: as written at its end (stored-run.ts) or, if all its processes
+// were killed, rebuilt from its windows as `report` does. Rebuilding is slow and both are requested together, so the
+// last result is cached.
 
 import { ok, type Result } from '../../base/errors.ts';
 import { latencyMetrics } from '../../report/places.ts';
@@ -37,12 +37,12 @@ async function ofLost(folder: string): Promise<Results | null> {
   return made.ok ? made.value : null;
 }
 
-/** Null = nothing that can be read now; the next second may have it. */
+/** Returns null if no report is readable yet. A later call may succeed. */
 export async function reportOf(folder: string): Promise<RunReport | null> {
   return storedReport(folder) ?? (await ofLost(folder))?.report ?? null;
 }
 
-/** `name`: what it is called in the problem. Problem: QUILT_NO_TIMELINE. */
+/** `name` identifies the run in the problem. Fails with QUILT_NO_TIMELINE. */
 export async function timelineOf(folder: string, name = folder): Promise<Result<LiveTimeline>> {
   const stored = storedTimeline(folder, name);
   const lost = stored.ok ? null : await ofLost(folder);

@@ -1,6 +1,5 @@
-// What stands in the place of a scenario: a file, or the address of a service, which people also write without its
-// scheme. `localhost:8080` is http://localhost:8080, unless a file has that name. And what was meant by a name that is
-// none of these.
+// Parses the scenario argument, which is a file or a service address with or without a scheme. `localhost:8080` means
+// http://localhost:8080, unless a file has that name. It also provides hints for an argument that is neither.
 
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -8,7 +7,7 @@ import { InvalidArgumentError } from 'commander';
 import { isAddress } from '../../../scenarios/quick.ts';
 import { nearest } from '../../base/suggest.ts';
 
-/** A name needs its port, or it may be a file. */
+/** A host name needs a port, to distinguish it from a file name. */
 const HOST = /^((localhost|\d+\.\d+\.\d+\.\d+)(:\d{1,5})?|(\[[\da-f:.]+\]|[\w-]+(\.[\w-]+)*):\d{1,5})([/?]\S*)?$/i;
 const ANY_SCHEME = /^[a-z][\w+.-]*:\/\//i;
 export const SCHEMES_HINT = 'an address begins with http, https, ws, wss, sip, sips or h323';
@@ -21,20 +20,20 @@ export function scenarioArgument(text: string): string {
 
 const isService = (word: string): boolean => isAddress(word) || isAddress(scenarioArgument(word));
 
-/** Whether a command line without a verb is a run all the same: flags may stand before the address. */
+/** Whether a command line without a command means `run`. Flags may precede the address. */
 export const beginsWithAddress = ([first = '', ...rest]: readonly string[]): boolean =>
   isService(first) || (first.startsWith('-') && rest.some(isService));
 
-/** What to do about a scenario that is not there. */
+/** Returns a hint for a scenario file that does not exist. */
 export function missingHint(path: string): string {
   if (ANY_SCHEME.test(path)) return SCHEMES_HINT;
   const bare = path.replace(/^["'\u2018-\u201f\u00ab\u00bb]+|["'\u2018-\u201f\u00ab\u00bb]+$/g, '');
-  if (bare !== path && existsSync(bare)) return `the quotes are a part of the name here: ${bare} is there`;
+  if (bare !== path && existsSync(bare)) return `the quotes became part of the file name: use ${bare}`;
   const folder = dirname(path);
   const others = existsSync(folder) ? readdirSync(folder).filter((name) => /\.ya?ml$/.test(name)) : [];
   const near = nearest(
     path,
     others.map((name) => join(folder, name)),
   );
-  return near === null ? 'quilt-swarm new writes a starter scenario' : `did you mean ${near}?`;
+  return near === null ? 'create a starter scenario with quilt-swarm new' : `did you mean ${near}?`;
 }

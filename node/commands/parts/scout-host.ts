@@ -1,5 +1,5 @@
-// A host as its scout presents it: the file, the labels, the addresses, and in plain words what may happen there. The
-// same for `scout`, `run --scout` and `doctor --scout`, so that what passes one passes the others.
+// Loads and describes a scout's host: its file, labels and addresses, and the faults that it allows. `scout`, `run
+// --scout` and `doctor --scout` all use it, so they validate alike.
 
 import { hostname, networkInterfaces } from 'node:os';
 import { formatDuration } from '../../base/duration.ts';
@@ -11,7 +11,7 @@ import { HOST_METRICS } from '../../report/host-metrics.ts';
 import { filesOf } from '../../runtime/registry-scan.ts';
 import { ONLY_WATCHING, readScoutFile, type ScoutFile } from '../../scout/allow-file.ts';
 
-/** Every series of every second carries them all. */
+/** Every series carries all labels in every second. */
 const LABELS_MAX = 16;
 const LABEL_LENGTH_MAX = 64;
 const ADDRESSES_MAX = 32;
@@ -19,17 +19,21 @@ const TAGS_OF_SERIES: ReadonlySet<string> = new Set(['group', 'overflow', ...HOS
 
 function labelProblems(labels: Labels): Problem[] {
   const problem = (message: string, hint: string): Problem[] => [{ code: 'QUILT_SCOUT_LABEL', message, hint }];
-  if (Object.keys(labels).length > LABELS_MAX) return problem(`a scout has at most ${LABELS_MAX} labels`, 'keep those that select hosts');
+  if (Object.keys(labels).length > LABELS_MAX)
+    return problem(`a scout has at most ${LABELS_MAX} labels`, 'keep only those that select hosts');
   return Object.entries(labels).flatMap(([name, value]) => {
-    if (TAGS_OF_SERIES.has(name)) return problem(`the label ${name} is a tag of series already`, `call it host_${name}`);
+    if (TAGS_OF_SERIES.has(name)) return problem(`the label ${name} conflicts with a metric tag`, `rename it to host_${name}`);
     if (nameShape.safeParse(name).success && value !== '' && value.length <= LABEL_LENGTH_MAX) return [];
-    return problem(`${name}=${value} is no label`, `a name of letters, digits, dots and dashes, and 1 to ${LABEL_LENGTH_MAX} characters`);
+    return problem(
+      `${name}=${value} is not a valid label`,
+      `use a name of letters, digits, dots and dashes, and a value of 1 to ${LABEL_LENGTH_MAX} characters`,
+    );
   });
 }
 
-/** The file with all labels of its scout. `given` are added to its own; `host` is for when neither names the host. */
+/** Returns the scout file with all its labels. `given` overrides the file's labels, and `host` is the default host label. */
 export function readHost(path: string | undefined, given: Labels = {}, host = hostname()): Result<ScoutFile> {
-  // By their files: a scout that is asked for no fault loads none.
+  // Uses the file names, so that a scout loads no fault type until it needs one.
   const types = filesOf('faults').map((file) => file.replace(/(\/index)?\.ts$/, ''));
   const file = path === undefined ? ok(ONLY_WATCHING) : readScoutFile(path, types);
   if (!file.ok) return file;
@@ -38,7 +42,7 @@ export function readHost(path: string | undefined, given: Labels = {}, host = ho
   return problems.length === 0 ? ok({ ...file.value, labels }) : fail(...problems);
 }
 
-/** Those by which other hosts may know this one. */
+/** Returns the addresses at which other hosts may reach this one. */
 export const ownAddresses = (): string[] =>
   Object.values(networkInterfaces())
     .flatMap((addresses = []) => addresses.filter(({ internal, scopeid }) => !internal && !scopeid).map(({ address }) => address))
@@ -50,9 +54,9 @@ function row<T>(title: string, items: 'all' | readonly T[], textOf: (item: T) =>
 }
 
 function allowedLines({ allow, processes }: ScoutFile): string[] {
-  if (allow.faults.length === 0) return ['it only watches: nothing can be broken here'];
+  if (allow.faults.length === 0) return ['monitoring only: no faults are allowed'];
   return [
-    `the swarm's operator may break things here, ${allow.atOnce} at once and for ${formatDuration(allow.longest)} at most`,
+    `the swarm's operator may inject faults here, ${allow.atOnce} at a time and for at most ${formatDuration(allow.longest)}`,
     ...row('faults', allow.faults),
     ...row('processes', allow.processes === 'all' ? Object.keys(processes) : allow.processes),
     ...row('ports', allow.ports, ({ from, to }) => (from === to ? `${from}` : `${from}-${to}`)),
@@ -64,7 +68,7 @@ function allowedLines({ allow, processes }: ScoutFile): string[] {
 
 export const hostLines = (file: ScoutFile): string[] => [
   `scout ${labelsText(file.labels)}`,
-  'it measures this host',
+  'monitors this host',
   ...row('processes', Object.keys(file.processes)),
   ...row('exporters', Object.keys(file.watch.exporters)),
   ...row('logs', Object.keys(file.watch.logs)),

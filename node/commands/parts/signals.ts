@@ -1,6 +1,6 @@
-// Ctrl-C and its relatives. For a node the first asks it to hand over and leave, the second to leave now; for a run
-// conduct-run.ts says what they mean. A node that `run` started leaves when `run` is gone, however that went: its
-// standard input closes.
+// Handles SIGINT, SIGTERM and SIGHUP. On a node, the first signal hands over and leaves, and the second leaves
+// immediately; drive-run.ts defines their meaning for a run. A node that `run` started leaves when its standard input
+// closes, however `run` exited.
 
 import { err } from '../../adapters/terminal.ts';
 import type { NodeProcess } from '../../runtime/node-contract.ts';
@@ -15,9 +15,8 @@ export function onSignals(heard: (name: (typeof NAMES)[number]) => void): void {
 }
 
 /**
- * For the time in which there is a folder already, and no node yet that could end the run. What this gives ends that
- * time, and tells whether somebody wants the run to end before it begins. Who says so twice does not want to wait: no
- * listener is left then, and the signal ends the process.
+ * Defers signals while the run folder exists but no node could stop the run yet. The returned function ends this phase
+ * and returns whether a signal arrived. A repeated signal finds no listener, and terminates the process.
  */
 export function holdSignals(): () => boolean {
   let isHeld = true;
@@ -25,19 +24,19 @@ export function holdSignals(): () => boolean {
   const hear = (): void => {
     if (!isHeld) return;
     isInterrupted = true;
-    err('stopping before the run starts; press Ctrl-C again to exit at once');
+    err('stopping before the run starts; press Ctrl-C again to exit immediately');
   };
   for (const name of NAMES) process.once(name, hear);
   return () => {
-    // The listeners stay: without any, a signal would end the process before the next ones are there.
+    // Keep the listeners, or a signal would kill the process before the next ones are installed.
     isHeld = false;
     return isInterrupted;
   };
 }
 
-const STOPPED_EARLY = 'stopped by a signal before it began';
+const STOPPED_EARLY = 'stopped by a signal before it started';
 
-/** The end of a run that `holdSignals` was told of: its first node, which is all there is of it, leaves. */
+/** Ends a run that was interrupted during `holdSignals`, by stopping its only node. */
 export async function leaveEarly(
   seed: Pick<ComposedNode, 'node' | 'exited'> | null,
   { json }: { readonly json?: true | undefined },
@@ -54,7 +53,7 @@ export function leaveOnSignals(node: NodeProcess): void {
 }
 
 export function leaveWithParent(node: NodeProcess): void {
-  // The terminal sends Ctrl-C to the whole group; `run` decides what it means.
+  // The terminal sends Ctrl-C to the whole process group, and `run` decides what it means.
   process.on('SIGINT', () => {});
   process.on('SIGHUP', () => {});
   process.on('SIGTERM', () => node.signal('leave'));

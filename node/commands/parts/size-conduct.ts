@@ -1,6 +1,6 @@
-// A search for capacity on a swarm whose seed is in this process and coordinates. The seed's statistics decide the loads
-// (runtime/capacity-search.ts), and this file gives them as signed scale orders. However the run ends, the steps so far
-// are the result.
+// Drives a capacity search on a swarm whose seed runs in this process and coordinates. The seed's statistics choose
+// each load (runtime/capacity-search.ts), and this file sends it as a signed scale command. However the run ends, the
+// completed steps are the result.
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import type { Order } from '../../core/messages.ts';
@@ -18,18 +18,18 @@ import { type PreparedSearch, RAMP_MS } from './size-prepare.ts';
 export interface Searched {
   readonly steps: readonly Step[];
   readonly ending: Ending;
-  /** Null: there is one type. */
+  /** Null if there is only one endpoint type. */
   readonly split: Split | null;
   readonly left: NodeExit;
 }
 
-/** A look goes through all nodes, so one for each of their windows would grow with the square. */
+/** Each poll visits all nodes, so polling once per window would be quadratic. */
 const LOOK_MS = 200;
 
 const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 
 const CUT_SHORT: Readonly<Partial<Record<Ending, string>>> = {
-  'out-of-time': 'the time was up; give a longer --for',
+  'out-of-time': 'the time limit was reached; use a longer --for',
   interrupted: 'the search was stopped',
   'not-recovered': 'the target did not recover',
 };
@@ -53,7 +53,7 @@ export async function conductSearch(init: ConductInit, prepared: PreparedSearch,
   const searchPlan = searchPlanOf(prepared);
   const lookAtSearch = node.startSearch(searchPlan);
   let progress: SearchProgress = { orders: [], steps: [], searchEnding: null, isWeighing: false, split: null, ending: null };
-  /** Of search and weighing together. */
+  /** The outcome of the search and the cost measurement together. */
   let ending = null as Ending | null;
   let givenUp: NodeExit | null = null;
   let interrupts = 0;
@@ -72,9 +72,9 @@ export async function conductSearch(init: ConductInit, prepared: PreparedSearch,
     if (next === null || ending !== null) return;
     for (const scale of next.orders) give({ order: 'scale', runId, scale });
     for (const step of next.steps.slice(progress.steps.length)) say(stepLine(step, unit));
-    if (next.isWeighing && !progress.isWeighing) say('measuring what each endpoint type costs the generator; Ctrl-C does without');
+    if (next.isWeighing && !progress.isWeighing) say('measuring the generator cost of each endpoint type; press Ctrl-C to skip');
     [progress, ending] = [next, next.ending];
-    if (ending !== null) give({ order: 'stop', runId, mode: 'drain', reason: 'the search for capacity is over' });
+    if (ending !== null) give({ order: 'stop', runId, mode: 'drain', reason: 'the capacity search has finished' });
   };
   const keepLooking = async (): Promise<void> => {
     while (ending === null) await look().then(() => wait(clock, LOOK_MS));
@@ -107,6 +107,6 @@ export async function conductSearch(init: ConductInit, prepared: PreparedSearch,
   hasLeft = true;
   ending ??= left.exit === 'stoppedByOperator' ? 'interrupted' : 'swarm-failed';
   await made?.end({ phase: node.status().phase, interrupts });
-  const split = hasSeveralTypes(searchPlan) ? (progress.split ?? { why: CUT_SHORT[ending] ?? 'the run ended before' }) : null;
+  const split = hasSeveralTypes(searchPlan) ? (progress.split ?? { why: CUT_SHORT[ending] ?? 'the run ended early' }) : null;
   return { steps: progress.steps, ending: progress.searchEnding ?? ending, split, left };
 }

@@ -1,5 +1,5 @@
-// A swarm for a search whose load nodes are started by hand: this process is its seed, prints the ticket as `seed`
-// does, and waits for them. The seed alone votes, since the search lives in it and needs every window.
+// Runs a capacity search on load nodes that are started manually. This process is the seed: it prints the ticket, as
+// `seed` does, and waits for the nodes. Only the seed votes, because the search runs in it and needs every window.
 
 import { err, out } from '../../adapters/terminal.ts';
 import type { ExitName } from '../../base/errors.ts';

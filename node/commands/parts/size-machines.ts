@@ -1,5 +1,6 @@
-// The generator for a load, as machines of the price tables: the plan is stretched to that load, its declared costs are
-// replaced by the processor time that the search measured, and machine-mix.ts chooses as it does for a launch.
+// Sizes the load generator for a given load, as instances from the price tables. It scales the plan to that load,
+// replaces the declared costs with the CPU time that the search measured, and lets instance-mix.ts choose as for a
+// launch.
 
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
 import type { Shard } from '../../plan/plan-types.ts';
@@ -11,13 +12,13 @@ import { machinesFor, wordsOf } from './machine-mix.ts';
 import { currentPrices } from './price-tables.ts';
 import type { PreparedSearch } from './size-prepare.ts';
 
-/** The first region of each vendor. */
+/** Returns the first region of each provider. */
 const usualPlaces = (): string[] =>
   [...currentPrices().values()].flatMap(({ provider, regions: [first], isOwn }) =>
     isOwn || !first ? [] : [`${provider}:${first.region}`],
   );
 
-/** With `factor` times the endpoints, at the costs that they declare. */
+/** Returns the plan with `factor` times the endpoints, at their declared costs. */
 export function stretched({ scenario, plan }: LaunchedPlan, factor: number): LaunchedPlan {
   const shards = plan.shards
     .filter(({ kind }) => kind === 'endpoints')
@@ -34,7 +35,7 @@ const costOf = (shards: readonly Shard[]): number => sum(shards.map(({ costMilli
 export const machinesAt = (planned: LaunchedPlan, mix: readonly string[]): ReturnType<typeof machinesFor> =>
   machinesFor(planned, { on: [], mix, spotShare: 0, machinesMax: INSTANCES_MAX });
 
-/** Null: no step held. */
+/** Returns null if no step passed. */
 export async function generatorSize(
   { run, rules }: PreparedSearch,
   { steps, split }: { readonly steps: readonly Step[]; readonly split: Split | null },

@@ -1,5 +1,4 @@
-// Everything that can be wrong with a search for capacity, found before anything starts; and the level scenario, the
-// thresholds and the rules that it runs by.
+// Validates a capacity search before anything starts, and prepares its constant-load scenario, thresholds and rules.
 
 import { dirname } from 'node:path';
 import { writeLevel } from '../../../scenarios/level.ts';
@@ -29,9 +28,9 @@ export interface SearchFlags extends Pick<ScenarioFlags, 'variable' | 'tag'> {
 }
 
 export interface PreparedSearch {
-  /** Planned at the first load. */
+  /** The run, planned at the starting load. */
   readonly run: PreparedRun;
-  /** The scenario at the bound. */
+  /** The scenario at the upper limit. */
   readonly highest: ValidScenario;
   readonly unit: Sizing['unit'];
   readonly rules: SearchRules;
@@ -41,22 +40,22 @@ export interface PreparedSearch {
   readonly notes: readonly string[];
 }
 
-/** Over which endpoints are added. */
+/** Ramp time for adding endpoints. */
 export const RAMP_MS = 3000;
-/** Four doublings make the five points of a fit. */
+/** Four doublings give the five points that a fit needs. */
 const FROM_SHARE = 1 / 16;
-/** Of a scale order. */
+/** Maximum factor of a scale command. */
 const FACTOR_MAX = 100;
-/** Fewer seconds show no drift; the windows of a whole step are kept in memory. */
+/** A shorter hold cannot show drift. The maximum exists because a step's windows are kept in memory. */
 const HOLD_S_MIN = 4;
 const HOLD_S_MAX = 300;
 const PATIENCE_HOLDS = 6;
-/** Shards are cut at the first load and only grow: with fewer, nodes and their workers get uneven parts. */
+/** Shards are sized at the starting load and only grow. With fewer, nodes and workers would be loaded unevenly. */
 const SHARDS_PER_NODE = 16;
 
 const carrying = ({ shards }: Plan): Shard[] => shards.filter(({ kind }) => kind === 'endpoints');
 
-/** Endpoints of a shard, where the plan's own are too large for so many nodes. */
+/** Returns a smaller shard size if the plan has too few shards for `nodes` nodes. */
 function finerShards({ scenario, plan }: PreparedRun, nodes: number): number | undefined {
   const sizes = carrying(plan).map(({ activeMax }) => activeMax);
   if (scenario.shardEndpoints !== null || sizes.length >= nodes * SHARDS_PER_NODE) return undefined;
@@ -67,12 +66,12 @@ function problemsOf({ from, upTo, holdS, isWhole }: SearchRules, { thresholds }:
   const problems: Problem[] = [];
   const complain = (message: string, hint: string): number => problems.push({ code: 'QUILT_SIZE', message, hint });
   if (thresholds.length === 0)
-    complain('no threshold says when the load is too much', 'add one under thresholds:, for example http_req_duration: p(95)<500');
+    complain('the scenario has no threshold that defines overload', 'add one under thresholds:, for example http_req_duration: p(95)<500');
   if (from > upTo || from * FACTOR_MAX < upTo)
-    complain(`--from ${from} does not go with --up-to ${upTo}`, `give ${upTo / FACTOR_MAX} to ${upTo}`);
-  if (isWhole && !(Number.isInteger(from) && Number.isInteger(upTo))) complain('this load is counted in users', 'give whole numbers');
-  if (holdS < HOLD_S_MIN || holdS > HOLD_S_MAX) complain(`--hold is ${holdS}s`, `give ${HOLD_S_MIN}s to ${HOLD_S_MAX}s`);
-  if (lengthMs < 2000 * holdS) complain('--for leaves no time for a step', 'a search takes some forty times --hold');
+    complain(`--from ${from} is out of range for --up-to ${upTo}`, `use ${upTo / FACTOR_MAX} to ${upTo}`);
+  if (isWhole && !(Number.isInteger(from) && Number.isInteger(upTo))) complain('this load is counted in users', 'use whole numbers');
+  if (holdS < HOLD_S_MIN || holdS > HOLD_S_MAX) complain(`--hold ${holdS}s is out of range`, `use ${HOLD_S_MIN}s to ${HOLD_S_MAX}s`);
+  if (lengthMs < 2000 * holdS) complain('--for leaves no time for a step', 'a search takes about forty times --hold');
   return problems;
 }
 
@@ -80,18 +79,21 @@ function notesOf({ thresholds, timetable, meetings, groups }: ValidScenario, cri
   const notes = thresholds
     .filter((each) => !criteria.thresholds.includes(each))
     .map(({ selectorText, expressionText, nodeLabels }) => {
-      const subject = nodeLabels === undefined ? 'a whole run' : 'a part of the nodes';
-      return `Not judged, as it is about ${subject}: ${selectorText} ${expressionText}.`;
+      const subject = nodeLabels === undefined ? 'a whole run' : 'a subset of the nodes';
+      return `Not evaluated, because it applies to ${subject}: ${selectorText} ${expressionText}.`;
     });
-  if (thresholds.some(({ abortOnFail }) => abortOnFail)) notes.push('abortOnFail is off: a threshold that breaks lowers the load.');
-  if ((timetable?.faults.length ?? 0) > 0) notes.push("The scenario's faults are left out.");
-  if (meetings !== null) notes.push(`The number of meetings stays ${meetings.count}: more load makes them larger.`);
+  if (thresholds.some(({ abortOnFail }) => abortOnFail)) notes.push('abortOnFail is ignored: a failed threshold lowers the load instead.');
+  if ((timetable?.faults.length ?? 0) > 0) notes.push("The scenario's faults are not injected.");
+  if (meetings !== null) notes.push(`The number of meetings stays at ${meetings.count}: more load makes them larger.`);
   if (new Set(groups.map(({ load }) => load.unit)).size > 1)
     notes.push('Groups with a rate are not counted as users; they grow in proportion.');
   return notes;
 }
 
-/** `nodes`: of a swarm of several machines. Problems: QUILT_SIZE, and those of the scenario, as it is and at the bound. */
+/**
+ * `nodes` is the node count of a multi-machine swarm. Fails with QUILT_SIZE, or with the scenario's problems as written
+ * or at the upper limit.
+ */
 export async function prepareSearch(file: string, flags: SearchFlags, extras: Extras, nodes = 0): Promise<Result<PreparedSearch>> {
   const read = await readScenarioFile(file, flags.variable, extras.folder);
   if (!read.ok) return read;
@@ -106,7 +108,7 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   };
   const { upTo, from = isWhole ? Math.ceil(upTo * FROM_SHARE) : roundLoad(upTo * FROM_SHARE, false), for: lengthMs } = flags;
   const holdS = Math.round(flags.hold / 1000);
-  // Arrivals pile up for as long as they stay.
+  // Arrivals accumulate for as long as they stay.
   const stayS = Math.max(...groups.map(({ load, stay }) => (load.unit === 'rate' && stay !== null ? meanOf(stay) / 1000 : 0)));
   const rules = { from, upTo, isWhole, precision: flags.precision / 100, holdS, patienceS: PATIENCE_HOLDS * holdS + 2 * stayS };
   const problems = problemsOf(rules, criteria, lengthMs);
@@ -117,7 +119,7 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
     const text = writeLevel(read.value.text, scenario, { factor: load / peak, rampMs: RAMP_MS, holdMs: lengthMs, shardEndpoints });
     const level = await readScenario({ text, file, folder: isAddress(file) ? '.' : dirname(file), variables, extrasFolder: extras.folder });
     if (level.ok) return ok({ ...read.value, ...level.value, text });
-    // Without lines: they are of a text that the person has not written.
+    // Omit source positions, because they refer to generated text.
     const at = `at a load of ${load} for ${formatDuration(lengthMs)} (--up-to, --for)`;
     return fail(...level.problems.map(({ code, message, hint }): Problem => ({ code, file, message: `${at}: ${message}`, hint })));
   };
@@ -132,8 +134,8 @@ export async function prepareSearch(file: string, flags: SearchFlags, extras: Ex
   const run = finer === undefined ? usual : await prepareFirst(finer);
   if (!run.ok) return run;
   if (carrying(run.value.plan).length < nodes) {
-    const message = `the first load of ${from} has too few shards for ${nodes} nodes: some would carry nothing at any load`;
-    return fail({ code: 'QUILT_SIZE', message, hint: 'give a higher --from, or fewer nodes' });
+    const message = `the starting load of ${from} has too few shards for ${nodes} nodes: some would stay idle at any load`;
+    return fail({ code: 'QUILT_SIZE', message, hint: 'use a higher --from, or fewer nodes' });
   }
   const userGroups = new Set(groups.filter(({ load }) => load.unit === 'endpoints').map(({ name }) => name));
   const reading = { rules: requestRules(types), userGroups };

@@ -1,6 +1,6 @@
-// Says who is waited for when a vendor takes its time: a call that is tried again and again, or machines that go slowly,
-// would otherwise be minutes without a word. It changes nothing of what the clouds do. What is asked beside a run, with
-// nobody waiting for it (whyEnded), says nothing.
+// Wraps cloud providers to print what is being waited for, because retries and slow instances can otherwise take
+// minutes without output. It does not change their behavior. Background calls that no user waits for
+// (terminationReasons) print nothing.
 
 import type { Cloud } from '../../../bootstrap/cloud.ts';
 import type { RuntimeClock } from '../../runtime/components.ts';
@@ -10,11 +10,11 @@ export interface SlowCloudsInit {
   readonly say: (text: string) => void;
 }
 
-/** Most answers are here by then. */
+/** Most responses arrive within this time. */
 const FIRST_MS = 5_000;
 const AGAIN_MS = 60_000;
 
-/** One for all clouds of a command: calls that wait for the same are one line. */
+/** Create one per command, so that concurrent calls with the same description share a line. */
 export function createSlowClouds({ clock, say }: SlowCloudsInit): (name: string, cloud: Cloud) => Cloud {
   const saidMs = new Map<string, number>();
   const during = async <T>(what: string, work: () => Promise<T>): Promise<T> => {
@@ -36,11 +36,13 @@ export function createSlowClouds({ clock, say }: SlowCloudsInit): (name: string,
   };
   return (name, cloud) => ({
     ...cloud,
-    validate: (order, earlier) => during(`${name} ${order.region} to check the order`, () => cloud.validate(order, earlier)),
-    launch: (order, signal) => during(`${name} ${order.region} to give machines`, () => cloud.launch(order, signal)),
-    list: (filter) => during(`${name} ${filter.region} to list machines`, () => cloud.list(filter)),
+    validate: (order, earlier) => during(`${name} ${order.region} to validate the request`, () => cloud.validate(order, earlier)),
+    launch: (order, signal) => during(`${name} ${order.region} to launch instances`, () => cloud.launch(order, signal)),
+    list: (filter) => during(`${name} ${filter.region} to list instances`, () => cloud.list(filter)),
     terminate: (filter, ids, untilWallMs) =>
-      during(`${name} ${filter.region} to end machines and what was made around them`, () => cloud.terminate(filter, ids, untilWallMs)),
-    check: (region) => during(`${name} ${region} to answer`, () => cloud.check(region)),
+      during(`${name} ${filter.region} to terminate instances and release their resources`, () =>
+        cloud.terminate(filter, ids, untilWallMs),
+      ),
+    check: (region) => during(`${name} ${region} to respond`, () => cloud.check(region)),
   });
 }

@@ -1,4 +1,5 @@
-// The flags that name metric sources, for `report` and `doctor`. Apart from sources.ts, which a plain `doctor` never loads.
+// The metric source flags of `report` and `doctor`. They are separate from sources.ts, so that a plain `doctor` does
+// not load it.
 
 import { Option } from 'commander';
 

@@ -1,5 +1,6 @@
-// Metric sources (node/metrics) put together with this machine's clock, environment and files: for a report, those
-// that read the run's windows, those that the flags name, and what the run folder kept; and `doctor --source`.
+// Connects the metric sources (node/metrics) to this machine's clock, environment and files. A report uses the sources
+// that read the run's windows, those that the flags name, and the readings cached in the run folder. It also implements
+// `doctor --source`.
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { environmentVariable } from '../../adapters/environment.ts';
@@ -23,7 +24,7 @@ import type { SourceFlags } from './source-flags.ts';
 import { windowReadings } from './window-readings.ts';
 
 const FILE_BYTES_MAX = 2 ** 20;
-/** Of a source, on the terminal. The report has all. */
+/** Maximum number of gaps printed per source. The report lists all. */
 const GAPS_TOLD_MAX = 3;
 
 const components: PullComponents = {
@@ -34,11 +35,11 @@ const components: PullComponents = {
 };
 
 export interface SourcedRun {
-  /** Null where nothing can be kept. */
+  /** Folder for caching readings, or null if there is none. */
   readonly folder: string | null;
   readonly summary: Pick<Summary, 'run' | 'nodes'>;
   readonly t0SwarmMs: number;
-  /** What the sources that read windows have gathered, by their names. */
+  /** The data that window-based sources have collected, by source name. */
   readonly watched?: ReadonlyMap<string, unknown>;
 }
 
@@ -64,10 +65,10 @@ async function choose({ source = [], sources }: SourceFlags): Promise<Result<Cho
 
 async function pullFor({ startedWallMs, durationMs, endMessage }: RunSummary, chosen: ChosenSource): Promise<SourceReading> {
   if (startedWallMs === null || durationMs <= 0)
-    return { source: titleOf(chosen), series: [], markers: [], missing: [gapOf('not asked: the run has no known start')] };
+    return { source: titleOf(chosen), series: [], markers: [], missing: [gapOf('not queried: the run has no known start')] };
   const reading = await pullSource(chosen, { fromMs: startedWallMs, toMs: startedWallMs + durationMs }, components);
   if (endMessage !== UNJUDGED) return reading;
-  const doubt = gapOf('its times count from when the run was ordered: add the time until the load began to clockAhead');
+  const doubt = gapOf('its times count from when the run was submitted: add the delay until the load started to clockAhead');
   return { ...reading, missing: [...reading.missing, doubt] };
 }
 

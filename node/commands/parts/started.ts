@@ -1,6 +1,6 @@
-// How a run was started, kept in its folder so that it can be started again: the verb, the scenario, and every word
-// after it. What a form can show of it stands beside the words as fields, with the environment's part already in
-// (QUILT_NODES). Only its owner reads the file: variables may be secrets.
+// Records how a run was started, so that it can be repeated: the command, the scenario and all arguments. Values that a
+// form can show are also stored as fields, including those from the environment (QUILT_NODES). Only the owner may read
+// the file, because variables may be secrets.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,25 +13,25 @@ const text = z.string().max(4096);
 const startedShape = z.strictObject({
   startedVersion: z.literal(1),
   verb: z.enum(['run', 'launch']),
-  /** As it was named, from the folder of the command. */
+  /** The path as given, relative to the command's working folder. */
   scenario: text.min(1),
   variables: z.record(text, text),
-  /** Of a local swarm; 0 for a launch. */
+  /** Node count of a local swarm, or 0 for a launch. */
   nodes: z.number().int().min(0),
-  /** Simulator builds (`--with`), without which the scenario may not be whole. */
+  /** Simulator builds (`--with`) that the scenario may need. */
   with: z.array(text),
-  /** Machines of a launch, as `--on` or `--mix` named them. */
+  /** The instances of a launch, as given in `--on` or `--mix`. */
   on: z.array(text),
   mix: z.array(text),
   spotSharePercent: z.number().min(0).max(100),
   machinesMax: z.number().int().min(0),
-  /** Further machines that carry no load, and cost as much. */
+  /** Additional instances that generate no load but are billed. */
   seedOn: z.array(text),
   reserveAddresses: z.boolean(),
-  /** Where rented machines reach the launcher. */
+  /** The address at which cloud instances reach the launcher. */
   host: text.nullable(),
   maxCostUsd: z.number().nullable(),
-  /** All words after the verb, as they were given. */
+  /** All arguments after the command name, as given. */
   words: z.array(text).max(1000),
 });
 export type StartedRecord = z.infer<typeof startedShape>;
@@ -60,19 +60,19 @@ export interface StartInit extends Parts, Pick<StartedRecord, 'verb' | 'scenario
   readonly words: readonly string[];
 }
 
-/** A new folder below `place` for a run of the scenario called `name`, with this kept in it. Problem: QUILT_RUN_FOLDER. */
+/** Creates a run folder below `parent` for the scenario `name`, and writes the start record. Fails with QUILT_RUN_FOLDER. */
 export function startRunFolder(place: string, name: string, { verb, scenario, words, ...parts }: StartInit): Result<string> {
   try {
     const folder = createRunFolder(place, name, wallNowMs());
     keepStarted(folder, verb, scenario, words, parts);
     return ok(folder);
   } catch (error) {
-    const message = `cannot make a run folder in ${place}: ${(error as Error).message}`;
-    return fail({ code: 'QUILT_RUN_FOLDER', message, hint: 'give another place with --run-folder' });
+    const message = `cannot create a run folder in ${place}: ${(error as Error).message}`;
+    return fail({ code: 'QUILT_RUN_FOLDER', message, hint: 'choose another location with --run-folder' });
   }
 }
 
-/** Null: an older run, or a file that is not ours. */
+/** Returns null for an older run or an invalid file. */
 export function readStarted(folder: string): StartedRecord | null {
   try {
     return startedShape.parse(JSON.parse(readFileSync(join(folder, RUN_FILES.started), 'utf8')));
@@ -81,10 +81,10 @@ export function readStarted(folder: string): StartedRecord | null {
   }
 }
 
-/** How it is told, not what is run. */
+/** Flags that affect only presentation or prompts. */
 const TOLD = new Set(['--quiet', '--json', '--no-color', '--console', '--yes']);
 
-/** What starts the same again, verb first. Money is agreed to anew. */
+/** Returns the arguments that repeat the run, starting with the command. The cost must be confirmed again. */
 export function wordsAgain({ verb, nodes, words }: StartedRecord): readonly string[] {
   const kept = words.filter((word) => !TOLD.has(word));
   const hasNodes = kept.some((word) => /^(-n\d*|--nodes(=.*)?)$/.test(word));
@@ -94,7 +94,7 @@ export function wordsAgain({ verb, nodes, words }: StartedRecord): readonly stri
 const FORM_FLAGS = /^(-e|--variable|-n|--nodes|--users|--viewers|--rate|--for|--on|--mix|--spot-share|--host|--max-cost)(=|$)/;
 const FORM_FLAGS_JOINED = /^-[en]./;
 
-/** Words for which Catapult's form has no field. */
+/** Returns the arguments for which Catapult's form has no field. */
 export function wordsBeyondForm(record: StartedRecord): readonly string[] {
   const beyond: string[] = [];
   let isValue = false;

@@ -1,5 +1,5 @@
-// The program of a voter's statistics thread (runtime/statistics-host.ts). An uncaught error ends the thread, and the
-// node then ends with an internal fault.
+// The entry point of a voter's statistics thread (runtime/statistics-host.ts). An uncaught error ends the thread, and
+// the node then exits with an internal error.
 
 import { parentPort, workerData } from 'node:worker_threads';
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';

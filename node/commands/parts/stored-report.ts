@@ -1,7 +1,8 @@
-// The report of a run from its artifact store alone (P6): the coordinator's merged windows and facts where they are,
-// and every node's own windows, which a coordinator that was lost cannot take with it; the same window from two sources
-// counts once. What is in the store, and what is missing of the run's nodes, is asked anew. The summary itself is made
-// as from a run folder (rebuild-report.ts). Where a checkpoint fits, only windows that it may lack are fetched.
+// Rebuilds a run's report from its artifact store alone (P6). It uses the coordinator's merged windows and metadata
+// where they exist, plus each node's own windows, which survive the loss of the coordinator; duplicates count once.
+//
+// The store is surveyed again for missing artifacts, and the summary is built as for a run folder (rebuild-report.ts).
+// With a valid checkpoint, only the windows that it may lack are fetched.
 
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,7 +27,7 @@ import { type RebuiltReport, readFacts, rebuildReport } from './rebuild-report.t
 
 export const isStoreAddress = (text: string): boolean => /^(dir|s3):/.test(text);
 
-/** In a node's folder, or in the run folder around it (node-artifacts.ts). */
+/** Matches a file in a node's folder or in the enclosing run folder (node-artifacts.ts). */
 const isSource =
   (...names: string[]) =>
   (source: string): boolean =>
@@ -35,13 +36,13 @@ const isWindows = isSource(RUN_FILES.windows, OWN_WINDOWS);
 const isOwnWindows = isSource(OWN_WINDOWS);
 const isCheckpoint = isSource(RUN_FILES.checkpoint);
 const isFacts = isSource(RUN_FILES.facts);
-/** The same on every node. */
+/** Files that are identical on every node. */
 const COMMON = [RUN_FILES.manifest, RUN_FILES.plan, RUN_FILES.scenario];
 const isCommon = isSource(...COMMON);
 const isSummary = isSource(RUN_FILES.summary);
 const isPlays = isSource(RUN_FILES.plays);
 
-/** `runId` undefined = the only one there. */
+/** An undefined `runId` selects the only run in the store. */
 export async function reportFromStore(
   flags: ArtifactFlags,
   runId: string | undefined,
@@ -49,7 +50,11 @@ export async function reportFromStore(
 ): Promise<Result<RebuiltReport>> {
   const { artifacts: address = '' } = flags;
   if (address.startsWith('dir:') && !existsSync(address.slice('dir:'.length)))
-    return fail({ code: 'QUILT_NO_RUN', message: `there is no folder ${address.slice('dir:'.length)}`, hint: 'correct the address' });
+    return fail({
+      code: 'QUILT_NO_RUN',
+      message: `the folder ${address.slice('dir:'.length)} does not exist`,
+      hint: 'correct the address',
+    });
   const opened = await openChosenStore(flags);
   if (!opened.ok || opened.value === undefined) return opened.ok ? fail() : opened;
   const { store } = opened.value;
@@ -106,7 +111,7 @@ async function rebuild(
 
 function chooseRun(address: string, runs: readonly string[], wanted: string | undefined): Result<string> {
   const shown = runs.slice(0, 20).join(', ');
-  const hint = runs.length === 0 ? 'correct the address: its last part is the prefix of all runs' : `name one with --of: ${shown}`;
+  const hint = runs.length === 0 ? 'correct the address: its last part is the prefix of all runs' : `select one with --of: ${shown}`;
   if (wanted !== undefined && !runs.includes(wanted))
     return fail({ code: 'QUILT_NO_RUN', message: `${address} holds no run ${wanted}`, hint });
   const chosen = wanted ?? runs[0];
@@ -117,7 +122,7 @@ function chooseRun(address: string, runs: readonly string[], wanted: string | un
 
 const largestFirst = (left: string, right: string): number => statSync(right).size - statSync(left).size;
 
-/** Where windows may be that the checkpoint of `author` has not: with their own nodes, and with other coordinators. */
+/** Selects the files with windows that the checkpoint of `author` may lack: the nodes' own, and those of other coordinators. */
 function windowsBeyond(folded: Aggregate, author: string, nodes: readonly NodeFacts[]): FetchOrder['isWanted'] {
   const hasAll = ({ node, windowLast }: NodeFacts): boolean =>
     windowLast > 0 && holesUpTo(folded.nodes.get(node)?.numbers ?? createNumberSet(), windowLast).length === 0;
@@ -127,8 +132,8 @@ function windowsBeyond(folded: Aggregate, author: string, nodes: readonly NodeFa
 }
 
 /**
- * Each window once, except those that are folded already. The voters' files come first: a group of merged windows counts
- * only completely, so the nodes' raw windows can fill what the groups leave, but not the other way round.
+ * Writes each window once, except those already aggregated. The voters' files come first: a group of merged windows
+ * counts only as a whole, so raw windows can fill the gaps between groups, but not the reverse.
  */
 function assembleWindows(folder: string, files: readonly FetchedFile[], folded: Aggregate | undefined): void {
   const run = openRunFolder(folder);
@@ -140,7 +145,7 @@ function assembleWindows(folder: string, files: readonly FetchedFile[], folded: 
     addNumber(numbersOf(node), frame.number);
     run.appendWindows(node, [frame]);
   };
-  // The largest file is the coordinator's, in the order of time, which is the cheapest to fold.
+  // The largest file is the coordinator's. It is in time order, which is the cheapest to aggregate.
   const ordered = files
     .filter(({ path }) => existsSync(path))
     .sort((left, right) => Number(isOwnWindows(left.source)) - Number(isOwnWindows(right.source)) || largestFirst(left.path, right.path));
@@ -151,10 +156,10 @@ function assembleWindows(folder: string, files: readonly FetchedFile[], folded: 
   run.close();
 }
 
-/** The facts, summary and manifest of whoever judged. */
+/** Copies the metadata, summary and manifest of the node that evaluated the run. */
 function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
   const facts = files.filter(({ source, isWhole }) => isFacts(source) && isWhole);
-  // Several when a coordinator was lost: who sealed the run was its coordinator in its own eyes, and wrote last.
+  // There are several if a coordinator was lost. The node that sealed the run names itself as coordinator, and wrote last.
   const judged = facts.findLast(({ node, path }) => coordinatorIn(path) === node) ?? facts.at(-1);
   if (judged !== undefined) copyFileSync(judged.path, join(folder, RUN_FILES.facts));
   const summary = files.findLast(({ source, node, isWhole }) => isSummary(source) && isWhole && node === judged?.node);
@@ -163,7 +168,7 @@ function assembleFacts(folder: string, files: readonly FetchedFile[]): void {
     const copy = files.findLast(({ source, isWhole }) => isSource(name)(source) && isWhole);
     if (copy !== undefined) copyFileSync(copy.path, join(folder, name));
   }
-  // Every node keeps the plays, and they grow with what it hears.
+  // Every node records the fault injections that it learns of, so the largest file is the most complete.
   const plays = files.filter(({ source, isWhole }) => isPlays(source) && isWhole).map(({ path }) => path);
   const [fullest] = plays.sort(largestFirst);
   if (fullest !== undefined) copyFileSync(fullest, join(folder, RUN_FILES.plays));
@@ -174,7 +179,7 @@ function coordinatorIn(path: string): string | null {
     const { facts } = JSON.parse(readFileSync(path, 'utf8')) as SavedFacts;
     return facts.nodes.find(({ isCoordinator }) => isCoordinator)?.node ?? null;
   } catch {
-    // Not written by us: as good as none, and then the windows alone are reported.
+    // An invalid file is ignored, and the report then uses the windows alone.
     return null;
   }
 }

@@ -1,7 +1,7 @@
-// What a run left in its folder, for pages that are opened after its end: its report, and itself by the second. The
-// folder may be a run's, or the data folder of a node that coordinated it, which has the same files below report/. Of a
-// run that was killed, or from which nodes were cut off, each of those judged by what it had: such a report counts only
-// until there is one of the whole swarm, which may be written seconds later.
+// Reads the report and timeline that a finished run left in its folder, for the console. The folder is a run folder, or
+// the data folder of a coordinator, which has the same files below report/. If the run was killed or partitioned,
+// individual nodes wrote reports from their own data. Such a report is used only until the swarm's report appears,
+// which may be seconds later.
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
@@ -17,7 +17,7 @@ const REPORT_FOLDER = 'report';
 
 const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
 
-/** Reports of single nodes, the one with most windows first. */
+/** Returns the report folders of the individual nodes, the one with the most windows first. */
 export function nodePlaces(folder: string): string[] {
   const nodes = join(folder, RUN_FILES.nodes);
   if (!existsSync(nodes)) return [];
@@ -28,12 +28,12 @@ export function nodePlaces(folder: string): string[] {
 
 const jsonIn = <T>(place: string, name: string): T => JSON.parse(readFileSync(join(place, name), 'utf8')) as T;
 
-/** How a run ends for a node that judges alone. */
+/** The end reasons of a node that evaluated the run alone. */
 const CUT_OFF: ReadonlySet<EndReason> = new Set(['coordinator-lost', 'quorum-lost']);
 
 /**
- * Name of the node whose own measurements the report in this place is; null = it is of the whole swarm. Reports of
- * older versions do not say it: in a node's folder only the one that coordinated to the end has the swarm's.
+ * Returns the name of the node that wrote this report alone, or null if it covers the whole swarm. Older reports do not
+ * record this; in a node's folder, only the final coordinator's report covers the swarm.
  */
 function loneAuthor(folder: string, place: string, { run, nodes }: Summary): string | null {
   if (run.madeAloneBy !== undefined) return run.madeAloneBy;
@@ -43,7 +43,7 @@ function loneAuthor(folder: string, place: string, { run, nodes }: Summary): str
   return hasCoordinated && !CUT_OFF.has(run.end) ? null : author;
 }
 
-/** False also where there is no report, or none that can be read. */
+/** Also false if there is no readable report. */
 function isOfSwarm(folder: string, place: string): boolean {
   try {
     return loneAuthor(folder, place, jsonIn<Summary>(place, RUN_FILES.summary)) === null;
@@ -52,7 +52,7 @@ function isOfSwarm(folder: string, place: string): boolean {
   }
 }
 
-/** Where this file of the run lies, the whole swarm's before that of one node; null = nowhere, or nowhere yet. */
+/** Returns the folder with this file of the run, preferring the swarm's copy to a single node's, or null if there is none yet. */
 export function storedPlace(folder: string, name: string = RUN_FILES.summary): string | null {
   const has = (place: string): boolean => existsSync(join(place, name));
   const own = [folder, join(folder, REPORT_FOLDER)].filter(has);
@@ -62,16 +62,13 @@ export function storedPlace(folder: string, name: string = RUN_FILES.summary): s
   return ofNodes.find((place) => isOfSwarm(folder, place)) ?? own[0] ?? ofNodes[0] ?? null;
 }
 
-/**
- * Whether the node that made this run is there. It leaves its socket behind when it is killed, so that alone says
- * nothing.
- */
+/** Whether the run's seed is running. The socket alone is not proof, because a killed node leaves it behind. */
 export function isRunning(folder: string): boolean {
   const seed = join(folder, RUN_FILES.nodes, 'seed');
   return existsSync(socketPathOf(seed)) && hasProcess(seed);
 }
 
-/** The node with this data folder lives. */
+/** Whether the node with this data folder is running. */
 function hasProcess(dataFolder: string): boolean {
   try {
     return isProcessAlive(Number(readFileSync(join(dataFolder, 'pid'), 'utf8')));
@@ -80,15 +77,15 @@ function hasProcess(dataFolder: string): boolean {
   }
 }
 
-/** Load of it was measured: there is something to look at, or will be when those that outlived it have judged. */
+/** Whether any load was measured, so that a report exists or the surviving nodes will write one. */
 export function hasRun(folder: string): boolean {
   const places = [folder, join(folder, REPORT_FOLDER), ...nodePlaces(folder)];
   return places.some((place) => existsSync(join(place, RUN_FILES.summary)) || sizeOf(join(place, RUN_FILES.windows)) > 0);
 }
 
 /**
- * Where most windows lie of a run that was measured and that nobody will judge: all of its processes are gone, and none
- * wrote a report. Null for any other.
+ * Returns the folder with the most windows of a run whose processes all exited without writing a report. Returns null
+ * for any other run.
  */
 export function lostPlace(folder: string): string | null {
   if (storedPlace(folder) !== null) return null;
@@ -97,19 +94,16 @@ export function lostPlace(folder: string): string | null {
   return [folder, join(folder, REPORT_FOLDER), ...nodes].find((place) => sizeOf(join(place, RUN_FILES.windows)) > 0) ?? null;
 }
 
-/** Half of a run must not pass for the whole. */
+/** Marks a single node's report as partial, so that it cannot pass for the whole run. */
 function madeAlone(summary: Summary, node: string): Summary {
   if (summary.run.madeAloneBy !== undefined) return summary;
-  const message = `no report of the whole run was written; this one, from ${node}, is of what that node knew alone`;
+  const message = `no report of the whole run was written; this one covers only the data of ${node}`;
   const { run, verdict } = summary;
   const reasons = [...verdict.reasons, { code: 'one-node', message, level: 'taint' as const }];
   return { ...summary, run: { ...run, madeAloneBy: node }, verdict: { ...verdict, reasons } };
 }
 
-/**
- * What the run came to; null = nothing that can be read, perhaps because it is being written: the next second may have
- * it.
- */
+/** Returns the stored report, or null if none is readable. It may be in the middle of being written, so a later call may succeed. */
 export function storedReport(folder: string): RunReport | null {
   const place = storedPlace(folder);
   if (place === null) return null;
@@ -123,18 +117,15 @@ export function storedReport(folder: string): RunReport | null {
   }
 }
 
-/**
- * `name`: what it is called in the problem. Runs from before there were heat maps have none. Problem:
- * QUILT_NO_TIMELINE.
- */
+/** `name` identifies the run in the problem. Older runs have no heat map. Fails with QUILT_NO_TIMELINE. */
 export function storedTimeline(folder: string, name = folder): Result<LiveTimeline> {
   const place = storedPlace(folder, RUN_FILES.timeline);
-  const hint = `${RUN_FILES.timeline} is written where the run was coordinated, at its end`;
-  if (place === null) return fail({ code: 'QUILT_NO_TIMELINE', message: `${name} holds no run by the second`, hint });
+  const hint = `the coordinator writes ${RUN_FILES.timeline} at the end of the run`;
+  if (place === null) return fail({ code: 'QUILT_NO_TIMELINE', message: `${name} has no timeline`, hint });
   try {
     const heat = existsSync(join(place, RUN_FILES.heat)) ? jsonIn<LiveTimeline['heat']>(place, RUN_FILES.heat) : [];
     return ok({ timeline: jsonIn<LiveTimeline['timeline']>(place, RUN_FILES.timeline), heat });
   } catch (error) {
-    return fail({ code: 'QUILT_NO_TIMELINE', message: `${name} by the second cannot be read: ${(error as Error).message}`, hint });
+    return fail({ code: 'QUILT_NO_TIMELINE', message: `cannot read the timeline of ${name}: ${(error as Error).message}`, hint });
   }
 }

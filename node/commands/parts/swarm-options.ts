@@ -1,5 +1,5 @@
-// The flags that say how many missing nodes and how long a coordinator stall a swarm tolerates. Every command that creates a
-// swarm takes them from here, so that their names, limits and messages are the same everywhere.
+// The flags that set how many missing nodes and how long a coordinator outage a swarm tolerates. Every command that
+// creates a swarm takes them from here, so their names, limits and messages are the same everywhere.
 
 import { InvalidArgumentError, Option } from 'commander';
 import { parseDuration } from '../../base/duration.ts';
@@ -44,8 +44,8 @@ export const coordinatorTimeoutOption = (): Option =>
     .env('QUILT_COORDINATOR_TIMEOUT');
 
 /**
- * Returns the number of load nodes that a run needs in order to start. A percentage is rounded up, and without the flag the
- * run needs all expected nodes. Problem: QUILT_MIN_NODES.
+ * Returns the number of load nodes that a run needs in order to start. A percentage is rounded up, and without the flag
+ * the run needs all expected nodes. Fails with QUILT_MIN_NODES.
  */
 export function resolveMinNodes(minNodes: MinNodes | undefined, expectNodes: number): Result<number> {
   if (minNodes === undefined) return ok(expectNodes);

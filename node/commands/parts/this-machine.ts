@@ -1,5 +1,5 @@
-// The real clock and environment for node/scout, in a scout, its watchdogs and `quilt-swarm heal` alike. What they start
-// gets none of our variables: these hold the ticket, and the mark of a fault.
+// The real clock and environment for the scout code, used by scouts, their watchdogs and `quilt-swarm heal`. Programs
+// that they start get no QUILT_* variables, because those hold the ticket and the tag of a fault.
 
 import { monotonicNowMs, wallNowMs } from '../../adapters/clock.ts';
 import { childEnvironment, systemPath } from '../../adapters/environment.ts';
@@ -7,7 +7,7 @@ import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import type { HostClock, Machine } from '../../scout/machine.ts';
 import { entryPaths } from './entries.ts';
 
-/** nft and tc are in folders that cron and some logins leave out. */
+/** nft and tc are in folders that cron and some logins omit from PATH. */
 const SYSTEM_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
 
 const { nowMs, after } = createRuntimeClock(monotonicNowMs, wallNowMs);

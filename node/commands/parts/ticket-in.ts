@@ -1,4 +1,4 @@
-// A ticket as any command is given it: the text itself, whatever stands around it, or @FILE.
+// Reads a ticket argument: the ticket itself with any surrounding text, or @FILE.
 
 import { decodeTicket, type Ticket } from '../../../bootstrap/ticket.ts';
 import { wallNowMs } from '../../adapters/clock.ts';

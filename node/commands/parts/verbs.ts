@@ -1,5 +1,5 @@
-// The verbs of the command line, each a file in node/commands/ that is loaded only when it is asked for: start-up pays for
-// nothing else. `completion` is not among them, because it reads this table; main.ts adds it.
+// The table of CLI commands. Each is a file in node/commands/ that is loaded on demand, to keep startup fast.
+// `completion` is not listed because it reads this table; main.ts adds it.
 
 import type { Command } from 'commander';
 
@@ -11,7 +11,7 @@ export interface Verb {
 export interface VerbModule {
   /** Resolves to the exit code. */
   readonly run: (argv: readonly string[]) => Promise<number>;
-  /** Its flags and arguments, for who wants to know them without running it. */
+  /** Returns the command's definition without running it. */
   readonly command: () => Command;
 }
 

@@ -1,6 +1,6 @@
-// The entry of the two processes that a fault has on a host: `TAG JOURNAL LIVE_UNTIL_MS` is a watchdog
-// (scout/watchdog.ts), `hog APPETITE` a hog (scout/hog.ts). It is a small bundle of its own, because it must be up within
-// the two seconds before a fault, on a host that is under load.
+// The entry point of the two helper processes of a fault: `TAG JOURNAL LIVE_UNTIL_MS` runs a watchdog
+// (scout/watchdog.ts), and `hog OPTIONS` a resource hog (scout/hog.ts). It is a separate small bundle, because it must
+// start within two seconds on a host under load.
 
 import { createInterface } from 'node:readline';
 import { beHog } from '../../scout/hog.ts';
@@ -15,7 +15,8 @@ async function beWatchdog([tag = '', folder = '', liveUntilMs]: readonly string[
   const say = (word: Word): void => void process.stdout.write(`${JSON.stringify(word)}\n`);
   const watchdog = new Watchdog({ tag, liveUntilMs: Number(liveUntilMs), journal: new Journal(folder), machine, say });
   const orphan = (): void => watchdog.end('the scout is gone');
-  for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT']) process.on(signal, () => watchdog.end(`its watchdog got ${signal}`));
+  for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP', 'SIGQUIT'])
+    process.on(signal, () => watchdog.end(`its watchdog received ${signal}`));
   process.on('uncaughtException', (error) => watchdog.end(`its watchdog failed: ${messageOf(error)}`));
   process.stdout.on('error', orphan);
   createInterface({ input: process.stdin })
