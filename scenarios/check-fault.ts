@@ -1,5 +1,6 @@
-// One fault: its type, the type's options, where and how long. A scenario, `quilt-swarm break` and the console all come
-// through here, so they take the same and refuse it in the same words. When it is due is check-timetable.ts.
+// Validates one fault: its type, the type's options, its hosts and its duration. Scenarios, `quilt-swarm break` and the
+// console all use this code, so they accept the same input and report the same errors. The start time is validated in
+// check-fault-schedule.ts.
 
 import { fail, ok, type Result } from '../node/base/errors.ts';
 import { nearest } from '../node/base/suggest.ts';
@@ -12,11 +13,11 @@ import { faultFields } from './schema.ts';
 
 export interface FaultFacts {
   readonly types: FaultRegistry;
-  /** Of the scenario; null when not all are known. */
+  /** The scenario's groups, or null if some are unknown. */
   readonly groups: readonly { readonly name: string; readonly type: string }[] | null;
 }
 
-/** Options travel in an entry of the log, and nodes refuse entries that are deeper or larger. */
+/** The options are sent in a log entry, and nodes reject entries that are deeper or larger. */
 const OPTIONS_DEPTH_MAX = 5;
 const OPTIONS_BYTES_MAX = 4096;
 
@@ -30,12 +31,12 @@ const CARRIED_OUT: Readonly<Record<FaultType['actor'], { readonly actor: FaultAc
   coordinator: { actor: 'coordinator', pick: ONE },
 };
 
-/** What other tools call it. */
+/** Hints for the key names that other tools use. */
 const HABITS: ReadonlyMap<string, string> = new Map([
-  ['duration', 'here it is for'],
-  ['selector', 'here it is where'],
-  ['mode', 'here it is pick'],
-  ['type', 'the type is the key itself: dependency: redis'],
+  ['duration', 'use for instead'],
+  ['selector', 'use where instead'],
+  ['mode', 'use pick instead'],
+  ['type', 'use the fault type as the key: dependency: redis'],
 ]);
 
 export function complain({ findings }: Checking, path: Path, message: string, hint: string): null {
@@ -43,7 +44,7 @@ export function complain({ findings }: Checking, path: Path, message: string, hi
   return null;
 }
 
-/** The fault, or null with findings. */
+/** Returns the fault, or null after adding findings. */
 export function checkFault(checking: Checking, name: string, written: Mapping, path: Path, facts: FaultFacts): Fault | null {
   const before = checking.findings.length;
   const forMs = check(checking, faultFields.for, written.for, [...path, 'for']);
@@ -53,12 +54,13 @@ export function checkFault(checking: Checking, name: string, written: Mapping, p
   const options = type && optionsOf(checking, type, written[type.type], [...path, type.type], facts.groups);
   if (type === null || options === null) return null;
   const isMoment = type.isMoment?.(options.output) === true;
-  if (isMoment && written.for !== undefined) complain(checking, [...path, 'for'], `${type.type} happens once`, 'leave it out');
-  if (!isMoment && written.for === undefined) complain(checking, [...path, 'for'], `is missing: ${type.type} needs a length`, 'e.g. 30s');
+  if (isMoment && written.for !== undefined)
+    complain(checking, [...path, 'for'], `${type.type} is instantaneous and has no duration`, 'remove it');
+  if (!isMoment && written.for === undefined) complain(checking, [...path, 'for'], `is missing: ${type.type} needs a duration`, 'e.g. 30s');
   const concerned = type.actor === 'scout' ? type.where?.(options.output) : undefined;
   if (concerned !== undefined || type.actor === 'coordinator') {
     for (const key of ['where', 'pick'])
-      if (written[key] !== undefined) complain(checking, [...path, key], `${type.type} selects its own targets`, 'leave it out');
+      if (written[key] !== undefined) complain(checking, [...path, key], `${type.type} selects its own targets`, 'remove it');
   }
   if (checking.findings.length > before) return null;
   const usual = CARRIED_OUT[type.actor];
@@ -76,20 +78,26 @@ export function checkFault(checking: Checking, name: string, written: Mapping, p
 
 const listOf = (types: FaultRegistry): string => `the types are ${[...types.keys()].join(', ')}`;
 
-/** Every key that is none of the language's must be the one type. */
+/** Every key other than the common fault fields must be the fault's single type. */
 function typeOf(checking: Checking, written: Mapping, path: Path, types: FaultRegistry): FaultType | null {
   const fields = Object.keys(faultFields);
   const others = Object.keys(written).filter((key) => !fields.includes(key));
   const [type = null, second] = others.flatMap((key) => types.get(key) ?? []);
   for (const key of others.filter((other) => !types.has(other))) {
     const near = nearest(key, type === null ? [...fields, ...types.keys()] : fields);
-    const otherwise = type === null ? listOf(types) : `options of ${type.type} stand below it; beside it: ${fields.join(', ')}`;
+    const otherwise =
+      type === null ? listOf(types) : `nest the options of ${type.type} under it; the keys allowed next to it are ${fields.join(', ')}`;
     const hint = HABITS.get(key) ?? (near === null ? otherwise : `did you mean ${near}?`);
-    complain(checking, [...path, key], type === null ? 'is neither a fault type nor a key of a fault' : 'is not known here', hint);
+    complain(checking, [...path, key], type === null ? 'is neither a fault type nor a key of a fault' : 'is not a known key here', hint);
   }
-  if (others.length === 0) return complain(checking, path, 'does not say what is broken', listOf(types));
+  if (others.length === 0) return complain(checking, path, 'has no fault type', listOf(types));
   if (type === null || second === undefined) return type;
-  return complain(checking, [...path, second.type], `this fault is ${type.type} already`, 'write two faults with the same time');
+  return complain(
+    checking,
+    [...path, second.type],
+    `this fault already has the type ${type.type}`,
+    'define two faults with the same start time',
+  );
 }
 
 const depthOf = (value: unknown): number =>
@@ -101,14 +109,15 @@ function optionsOf(checking: Checking, type: FaultType, written: unknown, path: 
   const options = checkInput(checking, type.options, given, path);
   if (options === null) return null;
   if (Buffer.byteLength(JSON.stringify(given)) > OPTIONS_BYTES_MAX)
-    return complain(checking, path, `has more than ${OPTIONS_BYTES_MAX} bytes`, 'make several faults of it');
-  if (depthOf(given) > OPTIONS_DEPTH_MAX) return complain(checking, path, `nests more than ${OPTIONS_DEPTH_MAX} deep`, 'write it flatter');
+    return complain(checking, path, `is larger than ${OPTIONS_BYTES_MAX} bytes`, 'split it into several faults');
+  if (depthOf(given) > OPTIONS_DEPTH_MAX)
+    return complain(checking, path, `is nested more than ${OPTIONS_DEPTH_MAX} levels deep`, 'use less nesting');
   const touched = type.actor === 'callers' && groups !== null ? groupsInTrouble(type.trouble(options.output), groups) : null;
   if (touched?.ok === false) checking.findings.push(...touched.problems.map((problem) => ({ ...problem, path, part: 'key' as const })));
   return options;
 }
 
-/** A fault that stands in no file, with the values that a scenario would have under these keys. */
+/** A manually injected fault, with the same values that a scenario has under these keys. */
 export interface FaultByHand {
   readonly type: string;
   readonly options?: unknown;

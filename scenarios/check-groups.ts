@@ -1,6 +1,6 @@
-// A group: its type, its behaviour by the type's own schema, its load, its meetings and its data. Each group is judged
-// alone, so that one broken group does not hide the mistakes of the next; what spans groups (unique rows, the length of
-// the run) is in parse.ts.
+// Validates a group: its type, its behavior against the type's schema, its load, its meetings and its data. Each group
+// is validated separately, so that one invalid group does not hide the errors of the next. Checks that span groups,
+// such as unique rows and the run's length, are in check-run.ts.
 
 import type { z } from 'zod';
 import type { Problem } from '../node/base/errors.ts';
@@ -22,10 +22,10 @@ export type WrittenGroup = z.output<typeof groupShape>;
 
 export interface GroupFacts {
   readonly kinds: readonly EndpointKind[];
-  /** meetings.count, 0 without meetings, null when the section is broken. */
+  /** meetings.count: 0 without meetings, or null if the section is invalid. */
   readonly meetingCount: number | null;
   readonly tables: ReadonlyMap<string, DataTable>;
-  /** Names under data:, also of tables that could not be read. */
+  /** The names under `data:`, including tables that could not be read. */
   readonly tableNames: readonly string[];
   readonly machine: MachineFacts;
   readonly gracefulStopMs: number;
@@ -33,7 +33,7 @@ export interface GroupFacts {
   readonly tags: Readonly<Record<string, string>>;
 }
 
-/** The type's options as its schema returned them, or null with findings already made. */
+/** An endpoint type with its options as parsed by its schema. */
 export interface Behavior {
   readonly kind: EndpointKind;
   readonly options: unknown;
@@ -53,18 +53,18 @@ export function kindOfGroup(
     path: [...path, 'type'],
     part: 'value',
     code: UNKNOWN_TYPE,
-    message: `there is no endpoint type ${type}`,
+    message: `unknown endpoint type ${type}`,
     hint: suggestion(type, known),
   });
   return null;
 }
 
-/** Findings of the type's own check, with keys put below `path`, where the behaviour stands. */
+/** Runs the type's own validation. The keys of its findings are placed under `path`, the location of the behavior. */
 export function checkBehavior({ kind, options }: Behavior, path: readonly PropertyKey[], machine: MachineFacts, findings: Finding[]): void {
   addProblems(kind.check?.(options, machine) ?? [], path, findings);
 }
 
-/** What the type finds odd, and takes all the same. */
+/** Collects the type's warnings about options that are valid but probably unintended. */
 export function remarkOnBehavior(
   { kind, options }: Behavior,
   written: unknown,
@@ -75,7 +75,7 @@ export function remarkOnBehavior(
   addProblems(kind.remarks?.(options, written, machine) ?? [], path, remarks);
 }
 
-/** A call around meetings: the files that it names. */
+/** Validates the files that a meeting setup or teardown request refers to. */
 export function checkMeetingCall(call: MeetingCall, path: readonly PropertyKey[], machine: MachineFacts, findings: Finding[]): void {
   addProblems([...missingFiles(filesOf(call), machine), ...linkProblems(call, machine)], path, findings);
 }
@@ -92,7 +92,7 @@ function addProblems(problems: readonly Problem[], path: readonly PropertyKey[],
   }
 }
 
-/** `requests[0].url` -> requests, 0, url. */
+/** Splits a key into path steps: `requests[0].url` becomes requests, 0, url. */
 function stepsOf({ key }: Problem): (string | number)[] {
   if (key === undefined || key === '') return [];
   return [...key.matchAll(/\[(\d+)\]|([^.[\]]+)/g)].map(([, index, name]) => (index === undefined ? (name ?? '') : Number(index)));
@@ -103,7 +103,7 @@ export const metricsOfBehavior = ({ kind, options }: Behavior): readonly MetricD
   ...(kind.metricsOf?.(options) ?? []),
 ];
 
-/** The group, or null with findings. `dataRowFirst` is set by the caller, who knows the other groups. */
+/** Returns the group, or null after adding findings. The caller sets `dataRowFirst`, which depends on the other groups. */
 export function checkGroup(
   name: string,
   index: number,
@@ -154,13 +154,12 @@ function meetingsOf(written: WrittenGroup, path: readonly PropertyKey[], facts: 
   };
   const wanted = written.meetings ?? (written.perMeeting === undefined ? 'none' : 'round-robin');
   if (facts.meetingCount === 0 && written.perMeeting !== undefined)
-    return complain('perMeeting', 'needs meetings, and the scenario has none', 'add meetings: {count: 10}, or give load.endpoints');
+    return complain('perMeeting', 'needs meetings, but the scenario has none', 'add meetings: {count: 10}, or set load.endpoints');
   if (facts.meetingCount === 0 && wanted !== 'none')
-    return complain('meetings', 'needs meetings, and the scenario has none', 'add meetings: {count: 10}');
-  if (wanted === 'fill' && written.perMeeting === undefined)
-    return complain('meetings', 'fill needs to know when a meeting is full', 'add perMeeting:');
+    return complain('meetings', 'needs meetings, but the scenario has none', 'add meetings: {count: 10}');
+  if (wanted === 'fill' && written.perMeeting === undefined) return complain('meetings', 'fill needs a meeting size', 'add perMeeting:');
   if (wanted === 'none' && written.perMeeting !== undefined)
-    return complain('meetings', 'none contradicts perMeeting', 'leave one of them out');
+    return complain('meetings', 'none contradicts perMeeting', 'remove one of them');
   return wanted === 'none' ? null : wanted;
 }
 
@@ -176,12 +175,12 @@ function checkImpaired(
   };
   if (!IMPAIRED_TYPES.includes(type)) {
     const hint = ['hls', 'viewer'].includes(type)
-      ? 'give its stream slow `lines`'
-      : "let a scout impair the server's side: the faults loss, delay, bandwidth";
-    complain(`only packets of the types ${IMPAIRED_TYPES.join(', ')} can be impaired, and this group is ${type}`, hint);
+      ? 'set `lines` on its stream to simulate slow links'
+      : 'use a scout to impair the server side with the faults loss, delay or bandwidth';
+    complain(`only the types ${IMPAIRED_TYPES.join(', ')} support impairment, but this group is ${type}`, hint);
   }
   if (NETWORK_TAG in { ...facts.tags, ...tags })
-    complain(`it sets the tag ${NETWORK_TAG}, which the group has already`, 'give your own tag another name');
+    complain(`sets the tag ${NETWORK_TAG}, which the group already has`, 'rename your own tag');
 }
 
 function dataOf(written: WrittenGroup, path: readonly PropertyKey[], facts: GroupFacts, findings: Finding[]): DataTable | null {

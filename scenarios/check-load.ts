@@ -1,5 +1,5 @@
-// A group's load: from the stages that were written to the curve, and what no curve may be. Percentages are of the
-// group's size: its `endpoints`, its `rate`, or perMeeting times meetings.count.
+// Validates a group's load and converts its stages to a load curve. Percentages are relative to the group's size: its
+// `endpoints`, its `rate`, or perMeeting times meetings.count.
 
 import type { z } from 'zod';
 import { formatDuration } from '../node/base/duration.ts';
@@ -11,13 +11,13 @@ import type { loadShape, stageShape } from './schema.ts';
 import type { Finding } from './shape-problems.ts';
 
 /**
- * Endpoint lives of one group: 5 million expand in about 2 s and hold 300 MB. Larger runs are several groups of longer
- * stays.
+ * Maximum endpoint sessions per group. Expanding 5 million takes about 2 s and 300 MB. A larger run needs several
+ * groups or longer stays.
  */
 export const LIVES_MAX = 5_000_000;
 
 export interface LoadFacts {
-  /** perMeeting * meetings.count, or null when the group is not sized by meetings. */
+  /** perMeeting * meetings.count, or null if the group is not sized by meetings. */
   readonly bySize: number | null;
   readonly stay: Spread | null;
   readonly pause: Spread | null;
@@ -28,7 +28,7 @@ type WrittenLoad = z.output<typeof loadShape>;
 type WrittenStage = z.output<typeof stageShape>;
 type Complain = (path: readonly PropertyKey[], message: string, hint: string) => void;
 
-/** The load, or null with findings. `deadlineMs` is null when the scenario sets none. */
+/** Returns the load, or null after adding findings. `deadlineMs` is null if the scenario sets no deadline. */
 export function checkLoad(written: WrittenLoad, facts: LoadFacts, deadlineMs: number | null, findings: Finding[]): ValidLoad | null {
   const before = findings.length;
   const complain: Complain = (path, message, hint) => {
@@ -43,12 +43,16 @@ export function checkLoad(written: WrittenLoad, facts: LoadFacts, deadlineMs: nu
     if (deadlineMs !== null && lengthMs > deadlineMs) {
       complain(
         ['load', 'shape', index],
-        `lasts ${formatDuration(lengthMs)}, longer than the whole run may (deadline ${formatDuration(deadlineMs)})`,
+        `lasts ${formatDuration(lengthMs)}, longer than the run's deadline of ${formatDuration(deadlineMs)}`,
         'shorten it, or raise deadline',
       );
     }
     if (stage.kind === 'sawtooth' && stage.low > stage.high)
-      complain(['load', 'shape', index, 'low'], `${stage.low} is above its sawtooth of ${stage.high}`, 'low is where each tooth begins');
+      complain(
+        ['load', 'shape', index, 'low'],
+        `${stage.low} is above the sawtooth's peak of ${stage.high}`,
+        'low is the level at which each tooth begins',
+      );
   });
   const segments = segmentsOf(stages, levelOf(written.start, size));
   checkCurve(written, segments, facts, complain);
@@ -61,22 +65,22 @@ function sizeOf(written: WrittenLoad, facts: LoadFacts, complain: Complain): num
   if (ways === 0) {
     complain(
       ['load'],
-      'does not say how much',
-      'give endpoints: (how many at once), rate: (arrivals per second), or the group perMeeting:',
+      'does not specify the amount of load',
+      'set endpoints: (concurrent virtual users), rate: (arrivals per second), or perMeeting: on the group',
     );
     return null;
   }
   if (ways > 1) {
     complain(
       ['load', written.endpoints !== undefined ? 'endpoints' : 'rate'],
-      'is a second word on how much',
-      'give one of endpoints, rate, and perMeeting of the group',
+      'specifies the amount of load a second time',
+      "set only one of endpoints, rate and the group's perMeeting",
     );
     return null;
   }
   const size = written.endpoints ?? written.rate ?? facts.bySize ?? 0;
   if (size === 0)
-    complain(['load', written.rate === undefined ? 'endpoints' : 'rate'], 'is 0: nothing would ever start', 'leave the group out instead');
+    complain(['load', written.rate === undefined ? 'endpoints' : 'rate'], 'is 0, so no endpoint would start', 'remove the group instead');
   return size === 0 ? null : size;
 }
 
@@ -85,14 +89,14 @@ function checkSessions(written: WrittenLoad, { stay, pause }: LoadFacts, complai
   if (written.rate !== undefined && pause !== null)
     complain(['pause'], 'has no meaning with load.rate: each arrival runs one session', 'use load.endpoints for churn');
   if (written.rate === undefined && written.arrivals === 'poisson')
-    complain(['load', 'arrivals'], 'poisson is a way of spreading arrivals of a rate', 'give load.rate, or leave arrivals out');
+    complain(['load', 'arrivals'], 'poisson applies only to an arrival rate', 'set load.rate, or remove arrivals');
   if (written.rate === undefined && pause !== null && stay === null)
-    complain(['pause'], 'needs to know when an endpoint leaves', 'add stay: 30s to the group');
+    complain(['pause'], 'needs a session duration', 'add stay: 30s to the group');
   if (stay !== null && meanOf(stay) <= 0) complain(['stay'], 'must be longer than 0s', 'e.g. 30s');
 }
 
 function checkCurve(written: WrittenLoad, segments: readonly Segment[], facts: LoadFacts, complain: Complain): void {
-  if (segments.length === 0) return complain(['load', 'shape'], 'ends as it begins: none of its stages takes time', 'add {hold: 30s}');
+  if (segments.length === 0) return complain(['load', 'shape'], 'has no duration: all of its stages are instantaneous', 'add {hold: 30s}');
   const isRate = written.rate !== undefined;
   if (isRate ? cumulativeTotal(segments) <= 0 : wantedSlots(peakOf(segments)) === 0) {
     return complain(['load', 'shape'], 'stays at 0, so no endpoint would start', 'add a ramp or a step to 100%');
@@ -101,13 +105,16 @@ function checkCurve(written: WrittenLoad, segments: readonly Segment[], facts: L
   if (lives > LIVES_MAX) {
     complain(
       ['load'],
-      `makes about ${Math.round(lives).toLocaleString('en')} endpoint sessions, more than ${LIVES_MAX.toLocaleString('en')}`,
+      `creates about ${Math.round(lives).toLocaleString('en')} endpoint sessions, more than the limit of ${LIVES_MAX.toLocaleString('en')}`,
       'lower the level, or lengthen stay and pause',
     );
   }
 }
 
-/** Starts on the way up, or with churn the time spent above zero by the length of a session and its pause. */
+/**
+ * Estimates the number of sessions: one for each increase of the level, plus, with churn, the total endpoint time
+ * divided by the length of a session and its pause.
+ */
 function livesEstimate(segments: readonly Segment[], { stay, pause }: LoadFacts): number {
   let starts = 0;
   let level = 0;
@@ -123,7 +130,7 @@ function livesEstimate(segments: readonly Segment[], { stay, pause }: LoadFacts)
 const levelOf = (level: number | string, size: number): number =>
   typeof level === 'number' ? level : (Number.parseFloat(level) / 100) * size;
 
-/** Stages with levels as numbers. A sawtooth without `low` begins at the level before it. */
+/** Resolves the levels of the stages to numbers. A sawtooth without `low` starts at the preceding level. */
 function stagesOf(written: WrittenLoad, size: number): Stage[] {
   const stages: Stage[] = [];
   let before = levelOf(written.start, size);

@@ -1,4 +1,5 @@
-// What spans groups: rows of unique data, handed out group after group, and the length of the run against its deadline.
+// Validation across groups: allocates the rows of unique data tables group by group, and checks the run's length
+// against its deadline.
 
 import { formatDuration } from '../node/base/duration.ts';
 import { cumulativeTotal, evenPoints, forEachArrival } from '../node/plan/arrivals.ts';
@@ -8,8 +9,8 @@ import { endOf, peakOf, wantedSlots } from '../node/plan/shape.ts';
 import type { Finding } from './shape-problems.ts';
 
 /**
- * Beyond the planned end and all grace, for slow targets and a lost node: the default deadline must never cut a healthy
- * run.
+ * Margin beyond the planned end and all grace periods, for slow targets and a lost node. The default deadline must
+ * never cut off a healthy run.
  */
 const DEADLINE_SPARE_MS = 120_000;
 
@@ -48,7 +49,7 @@ export function checkRun(
   };
 }
 
-/** Groups that share a unique table get rows one after another. */
+/** Groups that share a unique table get consecutive ranges of rows. */
 function withRows(groups: readonly ValidGroup[], findings: Finding[]): ValidGroup[] {
   const used = new Map<string, number>();
   return groups.map((group) => {
@@ -58,18 +59,15 @@ function withRows(groups: readonly ValidGroup[], findings: Finding[]): ValidGrou
     used.set(group.data.name, first + needed);
     const left = Math.max(0, group.data.rows.length - first);
     if (needed > left) {
-      const message = `needs ${needed} rows of its own, ${group.data.file} has ${left} left`;
-      const hint = first > 0 ? `groups before it take ${first}` : 'add rows, lower the load, or leave unique out';
+      const message = `needs ${needed} unique rows, but ${group.data.file} has ${left} left`;
+      const hint = first > 0 ? `earlier groups use ${first}` : 'add rows, lower the load, or remove unique';
       findings.push({ path: ['groups', group.name, 'data'], part: 'value', code: 'QUILT_DATA_ROWS', message, hint });
     }
     return { ...group, dataRowFirst: first };
   });
 }
 
-/**
- * Slots that the group will ever use. The number of Poisson arrivals is drawn: four standard deviations more are asked
- * for.
- */
+/** Returns the number of slots that the group can use. The number of Poisson arrivals is random, so four standard deviations are added. */
 function slotsOf({ load }: ValidGroup): number {
   if (load.unit === 'endpoints') return wantedSlots(peakOf(load.segments));
   const expected = cumulativeTotal(load.segments);

@@ -1,5 +1,5 @@
-// One part of a file against its schema. What has another type than is wanted gets it, where it has one meaning
-// (coerce.ts); what is still wrong becomes findings.
+// Validates one part of a file against its schema. A value of the wrong type is coerced if that is unambiguous
+// (coerce.ts), and the remaining errors become findings.
 
 import type { ZodType } from 'zod';
 import { coerceAt } from './coerce.ts';
@@ -11,15 +11,15 @@ export type Mapping = Readonly<Record<string, unknown>>;
 export const isMapping = (value: unknown): value is Mapping => typeof value === 'object' && value !== null && !Array.isArray(value);
 export const mappingOf = (value: unknown): Mapping => (isMapping(value) ? value : {});
 
-/** The lists that all checks of a file add to. */
+/** The state that all checks of a file share. */
 export interface Checking {
   readonly findings: Finding[];
-  /** What is taken as it stands, and hardly meant. */
+  /** Warnings about values that are valid but probably unintended. */
   readonly remarks: Finding[];
   readonly isFromVariable: (path: Path) => boolean;
 }
 
-/** `input` is what the schema took, for who must parse it again; `output` is what it made of that. */
+/** `input` is the value that the schema accepted, for callers that must parse it again. `output` is the parsed result. */
 export function checkInput<T>(checking: Checking, schema: ZodType<T>, value: unknown, path: Path): { input: unknown; output: T } | null {
   const parsed = schema.safeParse(value);
   if (parsed.success) return { input: value, output: parsed.data };
@@ -28,7 +28,7 @@ export function checkInput<T>(checking: Checking, schema: ZodType<T>, value: unk
   if (changed !== null) {
     const again = schema.safeParse(changed);
     if (again.success) return { input: changed, output: again.data };
-    // Of what is still wrong the first complaints speak of what was written.
+    // Prefer the original issues, which refer to the value as written, unless coercion removed some.
     if (again.error.issues.length < issues.length) issues = again.error.issues;
   }
   checking.findings.push(...findingsOf(issues, schema, value, path));

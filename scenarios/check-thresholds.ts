@@ -1,5 +1,6 @@
-// Thresholds against what the run will emit: the metric must exist, be of a kind that has the aggregation, and its tags
-// must be able to match. A threshold that could never be judged would pass every run, which is worse than none.
+// Validates thresholds against the metrics that the run will emit: the metric must exist, its kind must support the
+// aggregation, and its tags must be able to match. A threshold that can never be evaluated would pass every run, which
+// is worse than having none.
 
 import type { z } from 'zod';
 import { nearest, suggestion } from '../node/base/suggest.ts';
@@ -23,26 +24,26 @@ import { type Checking, check, isMapping, type Path } from './check-shape.ts';
 import { conditionListShape, thresholdListShape } from './schema.ts';
 import type { Finding } from './shape-problems.ts';
 
-/** What one group emits, as far as it is known. */
+/** The metrics and tags that one group emits, as far as they are known. */
 export interface Emitting {
   readonly group: string;
   readonly type: string;
   readonly metrics: readonly MetricDeclaration[];
   /** Tags of the group, which every sample carries. */
   readonly tags: Readonly<Record<string, string>>;
-  /** Values of the tag that its `impairment` sets. */
+  /** Values of the tag that the group's `impairment` sets. */
   readonly networks?: readonly string[];
-  /** All values that a tag of the type can have; of tags that are not here, any. */
+  /** All possible values of each tag of the type. A tag that is not listed can have any value. */
   readonly tagValues: Readonly<Record<string, readonly string[]>>;
 }
 
 export interface EmittingFacts {
-  /** Names of all groups, also of those that are broken. */
+  /** Names of all groups, including invalid ones. */
   readonly groups: readonly string[];
   readonly emitting: readonly Emitting[];
-  /** A group's type is unknown: its metrics cannot be missed. */
+  /** True if the type of a group is unknown, so that an unknown metric is not an error. */
   readonly isIncomplete: boolean;
-  /** Names of all faults, also of those that are broken. */
+  /** Names of all faults, including invalid ones. */
   readonly faults: readonly string[];
 }
 
@@ -50,14 +51,14 @@ type WrittenList = z.output<typeof thresholdListShape>;
 
 interface Section {
   readonly path: Path;
-  /** It is asked of the last seconds while the load runs, and not of the whole run. */
+  /** True if the section is evaluated on the last seconds during the run, rather than on the whole run. */
   readonly isLive: boolean;
 }
 
 export const checkThresholds = (checking: Checking, written: unknown, facts: EmittingFacts): Threshold[] =>
   checkSection(checking, written, { path: ['thresholds'], isLive: false }, facts);
 
-/** Of `steady:`, and of a fault's `after:`. */
+/** Validates the thresholds of `steady:` or of a fault's `after:`. */
 export const checkConditions = (checking: Checking, written: unknown, path: Path, facts: EmittingFacts): Threshold[] =>
   checkSection(checking, written, { path, isLive: true }, facts);
 
@@ -111,7 +112,7 @@ function checkList(
     if (!expression.ok || split === null) continue;
     const empty = declaration === null || wrong ? null : emptyPromise(declaration, expression.value);
     if (empty !== null) {
-      const hint = declaration?.kind === 'rate' ? 'for one percent, write 1% or 0.01' : 'write the limit that you mean';
+      const hint = declaration?.kind === 'rate' ? 'for one percent, write 1% or 0.01' : 'use the limit that you intend';
       remarks.push({ path: itemPath, part: 'value', code: 'QUILT_ODD_VALUE', message: `${own.threshold}: ${empty}`, hint });
     }
     const reading = declaration === null || wrong ? null : explainLimit(declaration, expression.value);
@@ -122,15 +123,15 @@ function checkList(
   }
   if (declaration !== null && FAULT_METRICS.includes(declaration) && (section.isLive || thresholds.some((each) => each.abortOnFail))) {
     const message = `${declaration.name} is known only at the end of the run`;
-    const hint = section.isLive ? 'it belongs under thresholds:' : 'leave abortOnFail out';
+    const hint = section.isLive ? 'move it under thresholds:' : 'remove abortOnFail';
     findings.push({ path, part: 'key', code: 'QUILT_THRESHOLD_METRIC', message, hint });
   }
   return thresholds;
 }
 
 /**
- * `vendor` and `region` choose nodes by label, unless the metric or a group has a tag of that name. Levels and the metrics
- * that are derived from them are not kept by label.
+ * `vendor` and `region` select nodes by label, unless the metric or a group has a tag with that name. Gauges and the
+ * metrics derived from them are not recorded by label.
  */
 function splitNodeLabels(selector: MetricSelector, { emitting }: EmittingFacts): MetricSelector & Pick<Threshold, 'nodeLabels'> {
   const { metric, tags } = selector;
@@ -143,7 +144,7 @@ function splitNodeLabels(selector: MetricSelector, { emitting }: EmittingFacts):
   return label.length === 0 ? selector : { metric, tags: Object.fromEntries(tag), nodeLabels: Object.fromEntries(label) };
 }
 
-/** The metric's declaration, or null when it is unknown (reported, unless a broken group may have declared it). */
+/** Returns the metric's declaration, or null if it is unknown. That is reported, unless an invalid group might have declared it. */
 function checkSelector(
   selector: MetricSelector,
   path: readonly PropertyKey[],
@@ -187,7 +188,10 @@ function checkSelector(
   return declaration;
 }
 
-/** A metric of hosts or of faults; null when it is neither. Which labels scouts have, no scenario knows. */
+/**
+ * Validates a host or fault metric, and returns null for any other. Scout labels are not checked, because a scenario
+ * does not know them.
+ */
 function checkUngrouped(
   { metric, tags }: MetricSelector,
   faults: readonly string[],
@@ -195,18 +199,18 @@ function checkUngrouped(
 ): MetricDeclaration | null {
   const ofHosts = HOST_METRICS.find(({ name }) => name === metric);
   if (ofHosts !== undefined) {
-    if (tags.group !== undefined) complain(`${metric} carries no tag group`, "choose by a scout's labels: {role:media}, {host:NAME}");
+    if (tags.group !== undefined) complain(`${metric} has no tag group`, "select by a scout's labels: {role:media}, {host:NAME}");
     return ofHosts;
   }
   const ofFaults = FAULT_METRICS.find(({ name }) => name === metric);
   if (ofFaults === undefined) return null;
   const { fault, ...others } = tags;
-  for (const tag of Object.keys(others)) complain(`${metric} carries no tag ${tag}`, suggestion(tag, ['fault']));
+  for (const tag of Object.keys(others)) complain(`${metric} has no tag ${tag}`, suggestion(tag, ['fault']));
   if (fault !== undefined && !faults.includes(fault)) complain(`there is no fault ${fault}`, suggestion(fault, faults));
   return ofFaults;
 }
 
-/** Null when a group's type does not say, or is not known. */
+/** Returns null if a group's type is unknown or does not list the tag's values. */
 function valuesOf(tag: string, emitters: readonly Emitting[]): readonly string[] | null {
   if (emitters.length === 0 || emitters.some(({ tagValues }) => tagValues[tag] === undefined)) return null;
   return [...new Set(emitters.flatMap(({ tagValues }) => tagValues[tag] ?? []))];
@@ -224,9 +228,9 @@ function checkTags(
     if (tag === 'group') continue;
     if (declaration.tags?.includes(tag)) {
       if (tag === 'status' && metric.startsWith('http_req') && !HTTP_STATUS.test(value))
-        complain(`${value} is not a valid status`, 'write status:503, status:5xx, or status:0 for no response');
+        complain(`${value} is not a valid status`, 'use status:503, status:5xx, or status:0 for no response');
       const possible = valuesOf(tag, emitters);
-      if (possible !== null && !possible.includes(value)) complain(`nothing has the ${tag} ${value}`, suggestion(value, possible));
+      if (possible !== null && !possible.includes(value)) complain(`no sample can have the ${tag} ${value}`, suggestion(value, possible));
       continue;
     }
     const values = new Set(emitters.flatMap((emitter) => (Object.hasOwn(emitter.tags, tag) ? [emitter.tags[tag]!] : [])));
@@ -234,7 +238,7 @@ function checkTags(
       for (const network of emitters.flatMap(({ networks = [] }) => networks)) values.add(network);
     if (values.has(value)) continue;
     const known = ['group', ...(declaration.tags ?? []), ...new Set(emitters.flatMap((emitter) => Object.keys(emitter.tags)))];
-    if (values.size === 0) complain(`${metric} carries no tag ${tag}`, suggestion(tag, known));
+    if (values.size === 0) complain(`${metric} has no tag ${tag}`, suggestion(tag, known));
     else complain(`no group has the tag ${tag}:${value}`, suggestion(value, [...values]));
   }
 }

@@ -1,5 +1,5 @@
-// `faults:`, `steady:` and `scouts:` as a timetable: when each fault is due, whether that can come at all within the
-// load, and what a search may grow to. One fault by itself is check-fault.ts.
+// Validates `faults:`, `steady:` and `scouts:` and builds the fault schedule: when each fault is due, whether it fits
+// within the load, and the limits of a search. Each single fault is validated in check-fault.ts.
 
 import { formatDuration } from '../node/base/duration.ts';
 import { suggestion } from '../node/base/suggest.ts';
@@ -25,7 +25,7 @@ import { kindOf } from './shape-problems.ts';
 export interface TimetableFacts {
   readonly types: FaultRegistry;
   readonly metrics: EmittingFacts;
-  /** Null when a group is broken. */
+  /** Null if a group is invalid. */
   readonly loadMs: number | null;
   readonly policies: ValidPolicies;
 }
@@ -39,13 +39,13 @@ export interface WrittenFault {
   readonly written: Mapping;
 }
 
-/** Those of a map by name, or of a list with names. */
+/** Returns the faults of a map keyed by name, or of a list of named entries. */
 export function writtenFaults(checking: Checking, section: unknown): WrittenFault[] {
   if (section === undefined || section === null) return [];
   if (typeof section !== 'object') return complain(checking, ['faults'], `must be a map of names, not ${kindOf(section)}`, EXAMPLE) ?? [];
   const entries: [string | number, unknown][] = Array.isArray(section) ? [...section.entries()] : Object.entries(section);
   if (entries.length > FAULT_BOUNDS.faultsMax)
-    return complain(checking, ['faults'], `are ${entries.length}`, `at most ${FAULT_BOUNDS.faultsMax} in one run`) ?? [];
+    return complain(checking, ['faults'], `has ${entries.length} faults`, `at most ${FAULT_BOUNDS.faultsMax} in one run`) ?? [];
   const faults: WrittenFault[] = [];
   for (const [key, value] of entries) {
     const path = ['faults', key];
@@ -58,13 +58,13 @@ export function writtenFaults(checking: Checking, section: unknown): WrittenFaul
     const name = isListed ? (typeof listed === 'string' ? listed : '') : key;
     const namePath = isListed ? [...path, 'name'] : path;
     if (!isName(name)) complain(checking, namePath, 'must be a name: letters, digits, _ and -', 'e.g. store-gone');
-    else if (faults.some((fault) => fault.name === name)) complain(checking, namePath, `two faults are called ${name}`, 'rename one');
+    else if (faults.some((fault) => fault.name === name)) complain(checking, namePath, `two faults are named ${name}`, 'rename one');
     faults.push({ name, path, written: isListed ? rest : value });
   }
   return faults;
 }
 
-/** Null when the scenario has nothing of it. */
+/** Returns null if the scenario has no faults, steady state or scouts. */
 export function checkTimetable(checking: Checking, tree: Mapping, all: readonly WrittenFault[], facts: TimetableFacts): Timetable | null {
   const { types, metrics } = facts;
   const groups = metrics.isIncomplete ? null : metrics.emitting.map(({ group, type }) => ({ name: group, type }));
@@ -81,10 +81,15 @@ export function checkTimetable(checking: Checking, tree: Mapping, all: readonly 
     const recoverMsMax = check(checking, faultFields.recoverWithin, written.recoverWithin, [...path, 'recoverWithin']);
     for (const key of ['search', 'recoverWithin']) {
       if (written[key] !== undefined && !hasSteady)
-        complain(checking, [...path, key], 'needs to know when the service has recovered', 'add steady: { http_req_failed: rate<0.01 }');
+        complain(
+          checking,
+          [...path, key],
+          'needs a steady state to detect when the service has recovered',
+          'add steady: { http_req_failed: rate<0.01 }',
+        );
     }
     const ending = fault && endOfRunBy(fault, facts.policies);
-    if (ending) complain(checking, [...path, fault.type], 'would end the run', `write policies: { ${ending} }`);
+    if (ending) complain(checking, [...path, fault.type], 'would end the run', `add policies: { ${ending} }`);
     if (fault !== null && when !== null) paths.set({ ...fault, when, search, recoverMsMax: recoverMsMax ?? RECOVER_MS_DEFAULT }, path);
   }
   const faults = [...paths.keys()];
@@ -93,25 +98,25 @@ export function checkTimetable(checking: Checking, tree: Mapping, all: readonly 
     if (startMs !== null && facts.loadMs !== null) checkLength(checking, fault, path, { startMs, loadMs: facts.loadMs });
     const seenMs = (startMs ?? 0) + fault.forMs + steadyOverMs + WINDOW_LAG_MS;
     if (hasSteady && facts.loadMs !== null && seenMs > facts.loadMs) {
-      const message = 'ends too late for the steady state to be seen again, and the run will fail for that';
+      const message = 'ends too late to observe the return of the steady state, so the run will fail';
       checking.remarks.push({
         path,
         part: 'key',
         code: 'QUILT_ODD_VALUE',
         message,
-        hint: `let the load last ${formatDuration(seenMs)} or more`,
+        hint: `make the load last at least ${formatDuration(seenMs)}`,
       });
     }
     if (hasSteady && fault.when.kind === 'at' && fault.when.atMs < steadyOverMs) {
-      const message = `is early: the steady state is judged on the ${formatDuration(steadyOverMs)} before`;
-      const hint = 'let it come later, or shorten steadyOver';
+      const message = `is too early: the steady state is evaluated over the preceding ${formatDuration(steadyOverMs)}`;
+      const hint = 'start it later, or shorten steadyOver';
       checking.remarks.push({ path: [...path, 'at'], part: 'value', code: 'QUILT_ODD_VALUE', message, hint });
     }
   }
   return faults.length + steady.length + scoutsExpected === 0 ? null : { faults, steady, steadyOverMs, scoutsExpected };
 }
 
-/** The policy that the run lacks to live through this fault. */
+/** Returns the policy that the run needs in order to survive this fault, or null if none is missing. */
 function endOfRunBy({ actor, type }: Fault, policies: ValidPolicies): string | null {
   if (actor === 'coordinator' && policies.onCoordinatorLoss !== 'reelect') return 'onCoordinatorLoss: reelect';
   return type === 'lose-node' && policies.onNodeLoss.kind === 'fail' ? 'onNodeLoss: reassign' : null;
@@ -124,17 +129,17 @@ function timeOf(checking: Checking, fault: WrittenFault, all: readonly WrittenFa
   const { after } = written;
   const afterPath = [...path, 'after'];
   if (written.at !== undefined) {
-    if (after !== undefined) return complain(checking, afterPath, 'contradicts at', 'leave one of them out');
-    if (written.wait !== undefined) return complain(checking, [...path, 'wait'], 'belongs to after', 'add its time to at');
+    if (after !== undefined) return complain(checking, afterPath, 'contradicts at', 'remove one of them');
+    if (written.wait !== undefined) return complain(checking, [...path, 'wait'], 'can only be used with after', 'add its time to at');
     return atMs === undefined ? null : { kind: 'at', atMs };
   }
-  if (after === undefined) return complain(checking, path, 'has no time', 'add at: 5m, or after: and the name of another fault');
+  if (after === undefined) return complain(checking, path, 'has no start time', 'add at: 5m, or after: with the name of another fault');
   if (Object.keys(mappingOf(after)).length > 0)
     return { kind: 'after-thresholds', thresholds: checkConditions(checking, after, afterPath, facts), waitMs };
   if (typeof after !== 'string')
     return complain(checking, afterPath, 'must be the name of a fault, or thresholds', 'e.g. { host_cpu: avg>0.7 }');
   if (!facts.faults.includes(after)) {
-    const hint = /^\d/.test(after) ? `a time is written at: ${after}` : suggestion(after, facts.faults);
+    const hint = /^\d/.test(after) ? `for a time, use at: ${after}` : suggestion(after, facts.faults);
     return complain(checking, afterPath, `there is no fault ${after}`, hint);
   }
   const circle = circleOf(fault, all);
@@ -157,20 +162,26 @@ function searchOf(checking: Checking, { path, written }: WrittenFault, fault: Fa
   const at = [...path, 'search'];
   const bound = check(checking, faultFields.search, written.search, at);
   if (bound === undefined || fault === null) return null;
-  const hint = 'a search begins with the fault as it is written, and ends at this bound';
+  const hint = 'a search starts with the fault as written, and ends at this limit';
   if (bound.for !== undefined && bound.pick === undefined) {
-    if (fault.forMs === 0) return complain(checking, at, `${fault.type} happens once, and cannot last longer`, 'search: { pick: all }');
+    if (fault.forMs === 0)
+      return complain(checking, at, `${fault.type} is instantaneous, so its duration cannot grow`, 'search: { pick: all }');
     if (bound.for <= fault.forMs) return complain(checking, [...at, 'for'], `must be longer than ${formatDuration(fault.forMs)}`, hint);
     return { grow: 'for', forMsMax: bound.for };
   }
   if (bound.pick === undefined || bound.for !== undefined)
-    return complain(checking, at, 'must have either for or pick', '{ for: 2m } is longer each round, { pick: all } on more hosts');
+    return complain(
+      checking,
+      at,
+      'must have either for or pick',
+      '{ for: 2m } increases the duration each round, and { pick: all } the number of hosts',
+    );
   if (fault.actor === 'coordinator' || !mayBeMore(bound.pick, fault.pick))
-    return complain(checking, [...at, 'pick'], 'must be larger than what the fault starts with', hint);
+    return complain(checking, [...at, 'pick'], "must be larger than the fault's initial pick", hint);
   return { grow: 'hosts', pickMax: bound.pick };
 }
 
-/** A count and a share can be compared only when the hosts are known. */
+/** A count and a fraction can be compared exactly only when the hosts are known. */
 function mayBeMore(last: HostPick, first: HostPick): boolean {
   if ('count' in last) return 'count' in first ? last.count > first.count : last.count > 1 && first.share < 1;
   return 'count' in first || last.share > first.share;
@@ -180,7 +191,7 @@ function checkLength(checking: Checking, fault: PlannedFault, path: Path, { star
   const isFixed = fault.when.kind === 'at';
   const tell = (key: string, what: string, ms: number): void => {
     const message = `${what} at ${formatDuration(ms)}${isFixed ? '' : ' or later'}, but the load ends at ${formatDuration(loadMs)}`;
-    complain(checking, [...path, key], message, 'let the load last longer, with time to see the recovery');
+    complain(checking, [...path, key], message, 'make the load last longer, with time to observe the recovery');
   };
   if (startMs >= loadMs) tell(isFixed ? 'at' : 'after', 'begins', startMs);
   else if (startMs + fault.forMs > loadMs) tell('for', 'ends', startMs + fault.forMs);

@@ -1,5 +1,6 @@
-// What people write where a number or a yes is wanted: '50', 1k, 1_000, yes, off. Each has one meaning there, and only
-// there: the same text stays a text where one is wanted. A number that a variable put where a text is wanted is one too.
+// Coerces common spellings of numbers and booleans: '50', 1k, 1_000, yes, off. Coercion applies only where the schema
+// expects that type, so the same text stays a string where a string is expected. A number that a variable supplies
+// where a string is expected becomes a string.
 
 import type { z } from 'zod';
 import { valueAt } from './shape-problems.ts';
@@ -7,11 +8,11 @@ import { valueAt } from './shape-problems.ts';
 type Issue = z.core.$ZodIssue;
 
 export const WORDS: Readonly<Record<string, boolean>> = { yes: true, on: true, true: true, no: false, off: false, false: false };
-/** Thousands in threes; a comma before two digits or less is a decimal one. */
+/** Thousands separators must delimit groups of three digits. A comma before one or two digits is a decimal separator. */
 const NUMBER = /^([+-]?(?:\d{1,3}(?:[_ '\u00a0\u202f]\d{3})+|\d+)(?:\.\d+|,\d{1,2})?(?:e[+-]?\d+)?)\s*([km])?$/i;
 const FACTORS: Readonly<Record<string, number>> = { k: 1000, m: 1_000_000 };
 
-/** 1.000: a thousand to one half of Europe, and one to the other. Nobody writes a fraction so. */
+/** Matches ambiguous numbers such as 1.000, which means one thousand in some locales and one in others. */
 export const THOUSANDS = /^[1-9]\d{0,2}\.\d{2}0$/;
 
 export function numberIn(text: string): number | undefined {
@@ -22,10 +23,10 @@ export function numberIn(text: string): number | undefined {
     : Number(digits.replace(/[_ '\u00a0\u202f]/g, '').replace(',', '.')) * (FACTORS[factor?.toLowerCase() ?? ''] ?? 1);
 }
 
-/** Types that would be taken in place of what is at the issue's own path. */
+/** Returns the types that the schema would accept at the issue's path. */
 function wantedBy(issue: Issue): readonly string[] {
   if (issue.code === 'invalid_type') return [issue.expected];
-  // Of a number or a text of a certain form, zod tells only that the text has not that form.
+  // For a union of a number and a formatted string, zod reports only the string's format error.
   if (issue.code === 'invalid_format') return ['number'];
   if (issue.code !== 'invalid_union') return [];
   return issue.errors.flat().flatMap((inner) => (inner.path.length === 0 ? wantedBy(inner) : []));
@@ -40,7 +41,7 @@ function coerced(found: unknown, wanted: readonly string[], isFromVariable: bool
   return (typeof found === 'number' || typeof found === 'boolean') && isFromVariable && isWanted('string') ? String(found) : undefined;
 }
 
-/** A copy of `value` with another one at `path`. */
+/** Returns a copy of `value` with the value at `path` replaced. */
 function withValueAt(value: unknown, path: readonly PropertyKey[], put: unknown): unknown {
   const [step, ...rest] = path;
   if (step === undefined) return put;
@@ -49,7 +50,7 @@ function withValueAt(value: unknown, path: readonly PropertyKey[], put: unknown)
   return { ...(value as object), [step]: inner };
 }
 
-/** `value` with what `issues` complain of in the type that is wanted; null when nothing of it has another meaning. */
+/** Returns `value` with the values at the issues' paths coerced to the expected types, or null if none can be coerced. */
 export function coerceAt(value: unknown, issues: readonly Issue[], isFromVariable: (path: readonly PropertyKey[]) => boolean): unknown {
   let changed: unknown = null;
   for (const issue of issues) {

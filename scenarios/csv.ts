@@ -1,20 +1,23 @@
-// Comma-separated values as people and spreadsheets write them (RFC 4180 and what goes beyond it): fields in quotes,
-// blanks around them, any line end, any of the usual separators. A million rows stay the bytes of their file, in UTF-8,
-// with the place of each row in a typed array; a row is taken apart again whenever somebody asks for its fields.
+// Parses CSV as people and spreadsheets write it (RFC 4180 and common extensions): quoted fields, surrounding
+// whitespace, any line ending and any common separator. A large table stays in memory as the UTF-8 bytes of its file,
+// with the row offsets in a typed array. A row is parsed again whenever its fields are read.
 
 import { fail, ok, type Result } from '../node/base/errors.ts';
 
-/** A table before anybody knows where its header is. Rows may have different widths. */
+/** A table whose header has not been identified yet. Rows may have different widths. */
 export interface Grid {
   readonly height: number;
   readonly widthOf: (row: number) => number;
-  /** Columns up to the last one that holds something; 0: the row is empty. */
+  /** Returns the number of columns up to the last non-empty one, or 0 for an empty row. */
   readonly filledOf: (row: number) => number;
   readonly cell: (row: number, column: number) => string;
   readonly isEmpty: (row: number, column: number) => boolean;
-  /** 1-based, where a person finds the row. */
+  /** Returns the row's 1-based line number in the file. */
   readonly lineOf: (row: number) => number;
-  /** Rows from `first` to before `end` as JSON, without the outer brackets; null where that cannot be had at once. */
+  /**
+   * Returns the rows from `first` up to but excluding `end` as JSON, without the outer brackets. Returns null if there
+   * is no fast path for them.
+   */
   readonly jsonOf?: (first: number, end: number) => string | null;
 }
 
@@ -26,30 +29,27 @@ const CR = 0x0d;
 const SPACE = 0x20;
 const TAB = 0x09;
 
-/**
- * Blanks that are not seen as such, and marks that are not seen at all, at the edges of a text: Windows puts some around
- * each telephone number that is copied from its contacts.
- */
+/** Unusual spaces and invisible marks at the edges of a text. Windows adds some around phone numbers that are copied from its contacts. */
 const ODD_EDGES =
   /^[\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]+|[\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]+$/g;
 const EDGES = /^[\s\u200b-\u200f\u202a-\u202e\u2060\u2066-\u2069]+|[\s\u200b-\u200f\u202a-\u202e\u2060\u2066-\u2069]+$/g;
-/** How a CSV says that 0042 is a text to spreadsheets, which would drop its zeros. */
+/** The form ="0042", which stops spreadsheets from dropping leading zeros. */
 const TEXT_FORMULA = /^="([^"]*)"$/;
 export const trimCell = (text: string): string => text.replace(EDGES, '');
 
-const DOUBLE_THEM = 'a quote within quotes is doubled';
+const DOUBLE_THEM = 'inside a quoted field, write a quote as two quotes';
 
-/** Takes rows apart, one at a time: what it found stands in `count`, `starts`, `ends`. */
+/** Parses one row at a time, and leaves the result in `count`, `starts` and `ends`. */
 class RowReader {
   readonly #bytes: Buffer;
   readonly #separator: Uint8Array;
   count = 0;
-  /** Fields up to the last one that holds something. */
+  /** Number of fields up to the last non-empty one. */
   filled = 0;
   readonly starts: number[] = [];
   readonly ends: number[] = [];
   readonly isQuoted: boolean[] = [];
-  /** Where the row cannot be read, and why; null: it can. */
+  /** The position and cause of a parse error, or null. */
   problem: { readonly at: number; readonly message: string; readonly hint: string } | null = null;
 
   constructor(bytes: Buffer, separator: string) {
@@ -57,7 +57,7 @@ class RowReader {
     this.#separator = Buffer.from(separator);
   }
 
-  /** The row that begins at `from`; answers where the next one does. */
+  /** Parses the row that starts at `from`, and returns the start of the next. */
   read(from: number): number {
     const bytes = this.#bytes;
     this.count = 0;
@@ -68,14 +68,14 @@ class RowReader {
       if (this.#separates(at)) continue;
       const code = bytes[at];
       if (code !== undefined && code !== LF && code !== CR) {
-        this.problem = { at, message: 'text follows a field in quotes', hint: DOUBLE_THEM };
+        this.problem = { at, message: 'unexpected text after a quoted field', hint: DOUBLE_THEM };
         return bytes.length;
       }
       return at + (code === CR && bytes[at + 1] === LF ? 2 : 1);
     }
   }
 
-  /** Answers where it ends, with the blanks behind it. */
+  /** Returns the end of the field, including trailing whitespace. */
   #readField(from: number): number {
     const bytes = this.#bytes;
     if (bytes[from] === QUOTE) {
@@ -103,7 +103,7 @@ class RowReader {
     this.isQuoted[this.count] = isQuoted;
     this.count += 1;
     if (this.count > WIDTH_MAX)
-      this.problem = { at: start, message: `has more than ${WIDTH_MAX} fields`, hint: 'is it a table? It needs line ends' };
+      this.problem = { at: start, message: `has more than ${WIDTH_MAX} fields`, hint: 'check that the file is a table with line breaks' };
     if (end > start) this.filled = this.count;
   }
 
@@ -120,7 +120,7 @@ class RowReader {
     return at;
   }
 
-  /** A tab that separates is no blank. */
+  /** A tab that is the separator does not count as whitespace. */
   #skipBlanks(from: number): number {
     let at = from;
     for (let size = this.#blankAt(at); size > 0 && !this.#separates(at); size = this.#blankAt(at)) at += size;
@@ -135,7 +135,7 @@ class RowReader {
     return this.#blankAt(end - 3) === 3 ? 3 : 0;
   }
 
-  /** Bytes of the blank there, of those in ODD_EDGES too; 0: there is none. */
+  /** Returns the byte length of the whitespace character at `at`, including those in ODD_EDGES, or 0 if there is none. */
   #blankAt(at: number): number {
     const bytes = this.#bytes;
     const first = bytes[at];
@@ -155,13 +155,13 @@ class RowReader {
 }
 
 interface Extent {
-  /** Byte at which the first row begins. */
+  /** Byte offset of the first row. */
   readonly from?: number;
-  /** Stops after so many. */
+  /** Maximum number of rows to read. */
   readonly rowsMax?: number;
 }
 
-/** Rows that hold something, of a text in UTF-8. */
+/** Parses the non-empty rows of a UTF-8 text. */
 export function readCsv(
   written: Uint8Array,
   separator: string,
@@ -191,7 +191,7 @@ export function readCsv(
 }
 
 const ROWS_FIRST = 1024;
-/** As in spreadsheets. */
+/** The column limit of spreadsheets. */
 export const WIDTH_MAX = 16_384;
 
 function twiceAsLong(values: Uint32Array<ArrayBuffer>): Uint32Array<ArrayBuffer> {
@@ -212,21 +212,22 @@ interface CsvParts {
   readonly bytes: Buffer;
   readonly separator: string;
   readonly reader: RowReader;
-  /** Where each row begins. */
+  /** Byte offset of each row. */
   readonly starts: Uint32Array;
-  /** Of each row: its width, and how much of it is filled. */
+  /** For each row: its width and its filled width, packed into one number. */
   readonly sizes: Uint32Array;
 }
 
 /**
- * What is another text in JSON, or is left out: quotes, control characters, blanks beside what separates, empty rows.
+ * Matches text that would need escaping or trimming in JSON: quotes, control characters, whitespace next to a
+ * separator, and empty rows.
  */
 const NOT_PLAIN =
   /["\\\0-\u0008\u000b-\u001f\u00a0\u2007\u200b-\u200f\u202a-\u202f\u2060\u2066-\u2069\u3000\ufeff]|[,;|\t\n] | [,;|\t\n]|\n[,;|\t\n]/;
 
 class CsvGrid implements Grid {
   readonly #parts: CsvParts;
-  /** The one that the reader has taken apart. */
+  /** The row that the reader parsed last. */
   #row = -1;
 
   constructor(parts: CsvParts) {
@@ -259,13 +260,13 @@ class CsvGrid implements Grid {
   isEmpty = (row: number, column: number): boolean => {
     const { count, starts, ends } = this.#open(row);
     const length = column < count ? ends[column]! - starts[column]! : 0;
-    // Longer ones are more than marks that nobody sees.
+    // A longer field cannot consist only of invisible marks.
     return length === 0 || (length < LONG_BYTES && this.cell(row, column) === '');
   };
 
   lineOf = (row: number): number => lineAt(this.#parts.bytes, this.#open(row).starts[0]!);
 
-  /** Of plain rows of one width, for which it is a matter of other separators. */
+  /** Fast path for plain rows of equal width, where only the separators need replacing. */
   jsonOf = (first: number, end: number): string | null => {
     const { bytes, separator, starts, sizes } = this.#parts;
     const width = this.widthOf(first);
@@ -277,24 +278,24 @@ class CsvGrid implements Grid {
   };
 }
 
-/** Rows that tell what separates the fields, and the bytes in which they are looked for. */
+/** Number of rows and bytes that are examined to detect the separator. */
 const ROWS_SNIFFED = 20;
 const SNIFFED_BYTES = 1024 * 1024;
 
-/** What PowerShell writes above the header to say what the rows were: `#TYPE System.Object`. */
+/** The type line that PowerShell writes above the header: `#TYPE System.Object`. */
 const TYPE_LINE = /^"?#TYPE [^\r\n]*(\r\n|[\r\n])/;
 
-/** What Excel writes above the header to say what separates fields: `sep=;`. */
+/** The separator line that Excel writes above the header: `sep=;`. */
 const SEP_LINE = /^"?sep=(.)"?(\r\n|[\r\n])/i;
 
 export interface Sniffed {
-  /** Where the rows begin: below a `sep=` line. */
+  /** Byte offset of the first row, after any `sep=` or `#TYPE` line. */
   readonly from: number;
   readonly separator: string;
   readonly isJson: boolean;
 }
 
-/** What the first rows of a text in UTF-8 tell. */
+/** Detects the format from the first rows of a UTF-8 text. */
 export function sniffCsv(bytes: Uint8Array): Sniffed {
   const head = bytes.subarray(0, SNIFFED_BYTES);
   const text = new TextDecoder().decode(head);
@@ -307,13 +308,13 @@ export function sniffCsv(bytes: Uint8Array): Sniffed {
   return { from, separator: best.fit > 0 && !isList ? best.separator : ',', isJson: /^\s*[[{]/.test(text) };
 }
 
-/** A header of one column: what stands between the parts of its values separates no fields. */
+/** A single-column header. Separator characters in its values do not delimit fields. */
 const ONE_NAME = /^\s*"?[A-Za-z_][\w-]*"?\s*[\r\n]/;
 
-/** What separates the fields of the header too is better than what stands within those below it. */
+/** A separator that also splits the header ranks above one that occurs only in the rows below. */
 const HEADER_FITS = 1_000_000;
 
-/** Grows with the first rows that have the same number of fields, and with that number; one field tells nothing. */
+/** Scores a separator by the number of leading rows with the same field count, times that count. Rows with one field do not count. */
 function fitOf(head: Uint8Array, separator: string): number {
   const grid = readCsv(head, separator, { rowsMax: ROWS_SNIFFED });
   if (!grid.ok || grid.value.height === 0) return 0;

@@ -1,6 +1,6 @@
-// A table of texts with named columns from a grid of cells (csv.ts, workbook.ts). Spreadsheets leave more in a file than
-// its table: a title above the header, empty rows and columns, blanks that nobody sees. What has one meaning is read
-// that way, and told where a person could have meant something else. Mistakes carry the file's own line.
+// Builds a data table with named columns from a grid of cells (csv.ts, workbook.ts). It tolerates what spreadsheets
+// leave in a file: a title above the header, empty rows and columns, and invisible whitespace. Where the author could
+// have meant something else, a note explains how the file was read. Errors refer to the line in the file.
 
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import type { DataTable, Rows } from '../node/plan/scenario-types.ts';
@@ -8,17 +8,17 @@ import type { Grid } from './csv.ts';
 import { oddCells } from './odd-cells.ts';
 import { withoutFrame } from './table-frame.ts';
 
-/** Rows that one table may have: a row for each of a million endpoints and room to spare. */
+/** Maximum rows per table: enough for a million endpoints, with a margin. */
 export const DATA_ROWS_MAX = 2_000_000;
-/** Rows above the header: a title, a date, a blank line. */
+/** Maximum rows above the header, such as a title, a date or a blank line. */
 export const ROWS_ABOVE_MAX = 10;
-/** Rows that must be wider than a title, so that the one above them is their header. */
+/** Number of rows below a header candidate that are examined to confirm it. */
 const ROWS_BELOW = 20;
 
-/** Cells of a fact: what, and how much. */
+/** Number of cells in a metadata row: a label and a value. */
 const FACT = 2;
 
-/** Of a column name. */
+/** Maximum length of a column name. */
 const TITLE_MAX = 1000;
 
 export interface TableInit {
@@ -29,21 +29,21 @@ export interface TableInit {
 
 export interface ReadTable {
   readonly table: DataTable;
-  /** What was read otherwise than it stands there. */
+  /** Notes on anything that was not read literally. */
   readonly notes: readonly Omit<Problem, 'file'>[];
 }
 
 interface Column {
-  /** In the grid. */
+  /** Column index in the grid. */
   readonly at: number;
   readonly title: string;
-  /** In `${data.NAME}`. */
+  /** The name used in `${data.NAME}`. */
   readonly name: string;
 }
 
 type Columns = readonly Column[];
 
-/** `First Name` is `First_Name`: references have no blanks. */
+/** Converts `First Name` to `First_Name`, because references cannot contain spaces. */
 function nameOfColumn(title: string): string {
   if (/^[\p{L}_][\p{L}\p{M}\p{N}_-]*$/u.test(title)) return title;
   const words = title.replace(/[^\p{L}\p{M}\p{N}-]+/gu, '_').replace(/^_+|_+$/g, '');
@@ -56,26 +56,31 @@ export function makeTable({ name, file, unique }: TableInit, framed: Grid): Resu
     fail({ code: 'QUILT_DATA', file, line, column: 1, message, hint });
   const titled = headerOf(grid);
   const header = titled === null ? null : belowFacts(grid, titled);
-  if (header === null) return problem('is empty', 'the first line names the columns', 1);
+  if (header === null) return problem('is empty', 'the first line must name the columns', 1);
   const headerLine = grid.lineOf(header);
   for (let at = 0; at < grid.widthOf(header); at++) {
     const { length } = grid.cell(header, at);
     if (length > TITLE_MAX)
-      return problem(`has a column name of ${length} characters`, 'is it a table? The first line names the columns', headerLine);
+      return problem(
+        `has a column name of ${length} characters`,
+        'check that the file is a table whose first line names the columns',
+        headerLine,
+      );
   }
   const columns = columnsOf(grid, header);
   const odd = columns.find((column, index) => column.name === '' || columns.findIndex((other) => other.name === column.name) !== index);
   if (odd !== undefined) {
     const message = odd.title === '' ? `column ${odd.at + 1} has no name` : `'${odd.title}' is a duplicate or not a valid column name`;
-    return problem(message, 'the first line names the columns: user,password', headerLine);
+    return problem(message, 'the first line must name the columns: user,password', headerLine);
   }
   const rows = rowsBelow(grid, header, columns);
   const wide = rows.uneven;
   if (wide !== null) {
-    const message = `has ${grid.widthOf(wide)} ${grid.widthOf(wide) === 1 ? 'field' : 'fields'}, the header has ${grid.widthOf(header)}`;
-    return problem(message, 'quote fields that hold what separates them', grid.lineOf(wide));
+    const message = `has ${grid.widthOf(wide)} ${grid.widthOf(wide) === 1 ? 'field' : 'fields'}, but the header has ${grid.widthOf(header)}`;
+    return problem(message, 'quote fields that contain the separator', grid.lineOf(wide));
   }
-  if (rows.places.length === 0) return problem('has a header and no rows', 'add a row for each endpoint, or one that all use', headerLine);
+  if (rows.places.length === 0)
+    return problem('has a header but no rows', 'add one row per endpoint, or one row that all endpoints use', headerLine);
   if (rows.places.length > DATA_ROWS_MAX) return problem(`has more than ${DATA_ROWS_MAX} rows`, 'split it', 1);
   const table = { name, file, unique, columns: columns.map((column) => column.name), rows: new GridRows(grid, rows.places, columns) };
   const spoilt = oddCells(table.columns, table.rows, (row) => grid.lineOf(rows.places[row]!));
@@ -88,7 +93,7 @@ const filled = (grid: Grid, row: number): number => {
   return count;
 };
 
-/** Below a title, in a single cell, stand the header and rows that are wider. */
+/** Finds the header row. Leading rows with a single cell are a title if the rows below them are wider. */
 function headerOf(grid: Grid): number | null {
   let first = 0;
   while (first < grid.height && filled(grid, first) === 0) first += 1;
@@ -105,8 +110,8 @@ function headerOf(grid: Grid): number | null {
 }
 
 /**
- * Reports begin with facts about themselves: `Total users, 2`, and an empty line. The table is what stands below it and
- * is wider; without that line a comma too many would make a header of somebody's data.
+ * Skips the metadata with which reports begin, such as `Total users, 2`, followed by an empty line and a wider table.
+ * The empty line is required, because otherwise a stray comma would turn a data row into the header.
  */
 function belowFacts(grid: Grid, header: number): number {
   for (let row = header + 1; row < Math.min(grid.height - 1, header + ROWS_ABOVE_MAX) && filled(grid, header) === FACT; row++) {
@@ -118,8 +123,8 @@ function belowFacts(grid: Grid, header: number): number {
 }
 
 /**
- * Columns with a title or anything below it; those at the edge that spreadsheets leave behind have neither, and the
- * numbers that pandas gives to its rows are nobody's data.
+ * Returns the columns that have a title or any content. Empty edge columns from spreadsheets and the index column from
+ * pandas are dropped.
  */
 function columnsOf(grid: Grid, header: number): Column[] {
   const columns: Column[] = [];
@@ -136,13 +141,13 @@ function isEmptyBelow(grid: Grid, header: number, column: number): boolean {
   return true;
 }
 
-/** 0, 1, 2 ... from the first row on. */
+/** Returns true if the first column counts 0, 1, 2 and so on. */
 function isCounting(grid: Grid, header: number): boolean {
   const height = Math.min(grid.height - header - 1, ROWS_BELOW);
   return Array.from({ length: height }, (_, index) => grid.cell(header + 1 + index, 0)).every((cell, index) => cell === String(index));
 }
 
-/** Rows with anything in them, and the first that is wider or narrower than the header. */
+/** Returns the non-empty rows, and the first row that is wider or narrower than the header. */
 function rowsBelow(grid: Grid, header: number, columns: Columns): { places: Uint32Array; uneven: number | null } {
   const width = grid.widthOf(header);
   const needed = (columns.at(-1)?.at ?? 0) + 1;
@@ -157,7 +162,7 @@ function rowsBelow(grid: Grid, header: number, columns: Columns): { places: Uint
   return { places: places.subarray(0, count), uneven: null };
 }
 
-/** What spreadsheets have below the last row. */
+/** Labels of the totals row that spreadsheets often end with. */
 const TOTAL = /^(grand )?(total|sum|summe|gesamt|somme|totale|suma)\b/i;
 
 function notesOf(grid: Grid, header: number, columns: Columns): ReadTable['notes'] {
@@ -176,16 +181,16 @@ function notesOf(grid: Grid, header: number, columns: Columns): ReadTable['notes
   }
   const last = grid.height - 1;
   const below = columns.map(({ at }) => grid.cell(last, at)).filter((cell) => cell !== '');
-  // A remark stands alone in its row.
+  // A footnote is the only cell in its row.
   const isRemark = below.length === 1 && columns.length > 1 && filled(grid, last - 1) > 1;
   if (last > header + 1 && (isRemark || TOTAL.test(below[0] ?? '')))
-    notes.push({ code, line: grid.lineOf(last), column: 1, message: `'${below[0]}' is read as a row like the others` });
+    notes.push({ code, line: grid.lineOf(last), column: 1, message: `'${below[0]}' is read as a data row` });
   for (const { title, name } of columns)
-    if (title !== name) notes.push({ code, line, column: 1, message: `'${title}' is \${data.${name}}` });
+    if (title !== name) notes.push({ code, line, column: 1, message: `'${title}' is available as \${data.${name}}` });
   return notes;
 }
 
-/** Rows of a grid without its empty rows and columns; each is made when it is asked for. */
+/** The rows of a grid without its empty rows and columns. Each row is built on demand. */
 class GridRows implements Rows {
   readonly #grid: Grid;
   readonly #places: Uint32Array;
@@ -210,7 +215,7 @@ class GridRows implements Rows {
     for (let index = 0; index < this.length; index++) yield this.at(index)!;
   }
 
-  /** Every node hashes every row: many at a time, where they are plain. */
+  /** Every node hashes every row, so plain rows are serialized in batches. */
   writeJson = (write: (text: string) => void): void => {
     for (let first = 0; first < this.length; first += ROWS_PER_PIECE) {
       const rows = this.#places.subarray(first, first + ROWS_PER_PIECE);

@@ -1,6 +1,6 @@
-// What validation needs to know of an endpoint type: the part of EndpointType (node/endpoints/endpoint.ts) that
-// describes and does not run. Written as methods so that a registry of types with different options fits. And what
-// validation asks of the machine, from outside.
+// The descriptive part of EndpointType (node/endpoints/endpoint.ts) that validation needs, and the file access that
+// validation is given. The members are declared as methods so that a registry of types with different options is
+// assignable.
 
 import type { ZodType } from 'zod';
 import { fail, type Problem } from '../node/base/errors.ts';
@@ -35,7 +35,7 @@ export interface EndpointKind {
 export type ScenarioFiles = MachineFacts;
 
 export const NO_FILES: ScenarioFiles = {
-  read: (path) => fail({ code: 'QUILT_FILE', message: `there is no file ${path}` }),
+  read: (path) => fail({ code: 'QUILT_FILE', message: `file ${path} does not exist` }),
   fileExists: () => false,
   commandExists: () => false,
 };

@@ -1,5 +1,5 @@
-// Finds out which tool a file is from, and makes a scenario of it; or says what to do with a file that was taken for a
-// scenario and is none.
+// Detects which tool a file comes from and converts it to a scenario. It also explains what to do when another tool's
+// file is passed as a scenario.
 
 import { fail, type Problem, type Result } from '../node/base/errors.ts';
 import { curl } from './importers/curl.ts';
@@ -8,10 +8,10 @@ import type { ImportedScenario, Importer, ImportOptions, ImportSource } from './
 import { type OtherTool, otherTool } from './importers/other-tools.ts';
 import { sipp } from './importers/sipp.ts';
 
-/** The first that recognizes a file reads it. */
+/** The first importer that recognizes a file reads it. */
 const IMPORTERS: readonly Importer[] = [har, sipp, curl];
 
-/** A recording has foreign texts in it. */
+/** A HAR file can contain arbitrary text, which might look like another tool's format. */
 const otherThan = (source: ImportSource): OtherTool | null => (har.recognizes(source) ? null : otherTool(source.text));
 
 export function importScenario(source: ImportSource, options: ImportOptions = {}): Result<ImportedScenario> {
@@ -19,14 +19,14 @@ export function importScenario(source: ImportSource, options: ImportOptions = {}
   const importer = other === null ? IMPORTERS.find(({ recognizes }) => recognizes(source)) : undefined;
   if (importer !== undefined) return importer.read(source, options);
   const known = IMPORTERS.map(({ about }) => about).join(', ');
-  const message = other === null ? 'is from no tool that is known here' : `is ${other.about}, which cannot be imported`;
-  return fail({ code: 'QUILT_IMPORT', file: source.name, message, hint: other?.remedy ?? `known are: ${known}` });
+  const message = other === null ? 'is not in a recognized format' : `is ${other.about}, which cannot be imported`;
+  return fail({ code: 'QUILT_IMPORT', file: source.name, message, hint: other?.remedy ?? `supported formats: ${known}` });
 }
 
-/** Any text may speak of curl. */
+/** Any text can mention curl, so the file must begin with the command. */
 const BEGINS_WITH_CURL = /^\s*(#[^\n]*\n\s*)*(\$ )?curl(\.exe)?\s/;
 
-/** Why a file is no scenario, when it is another tool's; null when nothing is known of it. */
+/** Returns an error if the file belongs to another tool, or null if it is not recognized. */
 export function noScenario(source: ImportSource): Problem | null {
   const { name, text } = source;
   const problem = (about: string, hint: string): Problem => ({
@@ -40,5 +40,5 @@ export function noScenario(source: ImportSource): Problem | null {
   const importer = IMPORTERS.find((each) => each.recognizes(source) && (each !== curl || BEGINS_WITH_CURL.test(text)));
   if (importer === undefined) return null;
   const about = importer === curl ? 'a file of curl commands' : importer === sipp ? 'a SIPp scenario' : importer.about;
-  return problem(about, `quilt-swarm new --from ${name} converts it`);
+  return problem(about, `convert it with quilt-swarm new --from ${name}`);
 }

@@ -1,5 +1,6 @@
-// A connection for those who mostly listen: own framing on a stream of bytes. While nothing happens it is this object and
-// its stream. It offers no compression and goes through no proxy; otherwise it does and tells what the one on `ws` does.
+// The lightweight WebSocket client, for endpoints that mostly receive. It implements the framing directly on a byte
+// stream, so an idle connection is only this object and its stream. It supports neither compression nor proxies, and
+// otherwise behaves like the client on `ws`.
 
 import { randomBytes } from 'node:crypto';
 import type { TimerEntry } from '../base/clock.ts';
@@ -40,20 +41,20 @@ import type { Stream, StreamListener, Streams } from './stream.ts';
 
 export interface ThinGroup extends ConnectionGroup {
   readonly streamsFor: (isSecure: boolean) => Streams;
-  /** Of the worker: what hostile targets can make it remember. */
+  /** The worker's memory budget for incomplete messages, which limits what a hostile target can make it buffer. */
   readonly room: Room;
 }
 
-/** Both sides have said goodbye: the target has so long to close the connection, as RFC 6455 (7.1.1) wants it. */
+/** Time that the target has to close the TCP connection after the closing handshake (RFC 6455, 7.1.1). */
 const CLOSE_MS_MAX = 2_000;
 
-/** Until the answer to the upgrade has come. */
+/** State that is kept until the response to the upgrade request has arrived. */
 interface Opening {
   readonly init: ConnectionInit;
   readonly accept: string;
-  /** The handshake was refused, and the body of the response is awaited. */
+  /** Set if the handshake was rejected and the response body is still awaited. */
   refusal: Refusal | null;
-  /** The beginning of an answer. */
+  /** The part of the response received so far. */
   head: Buffer;
 }
 
@@ -64,13 +65,13 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
   readonly #stream: Stream;
   #opening: Opening | null;
   #unfinished: Unfinished | null = null;
-  /** When what is being read has come. */
+  /** Arrival time of the bytes being parsed. */
   #atMs = 0;
   #hasSaidClose = false;
-  /** What will be told when the target has closed. */
+  /** The close to report once the target has closed the TCP connection. */
   #farewell: Closed | null = null;
   #limit: TimerEntry | null = null;
-  /** Nothing is told any more. */
+  /** True once no more events are reported. */
   #isOver = false;
 
   constructor(group: ThinGroup, init: ConnectionInit, listener: ConnectionListener) {
@@ -93,7 +94,7 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
   get isOpen(): boolean {
     return this.#opening === null && !this.#isOver && !this.#hasSaidClose;
   }
-  /** Nothing more is read. */
+  /** True once no more frames are read. */
   get isClosed(): boolean {
     return this.#isOver || this.#farewell !== null;
   }
@@ -227,7 +228,7 @@ export class ThinConnection implements Connection, StreamListener, FrameSink {
 
 const masks = new Uint32Array(1024);
 let masksLeft = 0;
-/** From the system's randomness, by the thousand. */
+/** Returns a masking key from the system's random source, which is read in batches. */
 function randomMask(): number {
   if (masksLeft === 0) {
     masks.set(new Uint32Array(new Uint8Array(randomBytes(masks.byteLength)).buffer));
@@ -237,7 +238,7 @@ function randomMask(): number {
 }
 
 let lastHost = '';
-/** Thousands of connections to one place have its name once. */
+/** Interns the host name, so that thousands of connections share one string. */
 function knownHost(host: string): string {
   if (host !== lastHost) lastHost = host;
   return lastHost;

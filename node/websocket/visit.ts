@@ -1,6 +1,6 @@
-// A participant's stay on one connection, from dialling to goodbye: it ends when the connection is refused or lost, or
-// when the participant leaves. Nothing that the target does is an exception: a refused upgrade, a reset, a close that
-// nobody asked for are counted with their cause. Whether to come back is the endpoint type's decision.
+// One connection attempt of an endpoint, from connecting to the closing handshake. It ends when the connection is
+// rejected or lost, or when the endpoint leaves. Target behavior never throws: a rejected upgrade, a reset or an
+// unexpected close is counted with its cause. The owner decides whether to reconnect.
 
 import type { TimerEntry } from '../base/clock.ts';
 import type { ErrorFields } from '../base/error-fields.ts';
@@ -17,50 +17,50 @@ import { Session, type SessionGroup, type SessionInit } from './session.ts';
 export interface VisitGroup extends SessionGroup {
   readonly options: ConnectionOptions & SessionOptions;
   readonly connect: Connect;
-  /** Throws for what the manifest does not list. */
+  /** Throws if the manifest does not list the URL's host. */
   readonly admitTarget: (url: string) => void;
 }
 
 export interface VisitInit extends SessionInit {
-  /** What HTTP calls before have got goes along with the upgrade, as in a browser. */
+  /** Cookies from earlier HTTP requests, which are sent with the upgrade request as in a browser. */
   readonly cookies: CookieJar | null;
 }
 
-/** `over`: the target has ended it, and that is as it should be. */
+/** `over`: the target ended the session in an expected way. */
 export type VisitEnd = 'left' | 'over' | 'lost' | 'refused';
 
 export interface VisitHost {
-  /** For what the answer to the upgrade sets; null when nothing would ever send it back. */
+  /** Returns the jar for cookies that the upgrade response sets, or null if they would never be sent again. */
   readonly cookieJar: () => CookieJar | null;
-  /** Once, and never within begin(). */
+  /** Called once, and never synchronously from begin(). */
   readonly visitEnded: (end: VisitEnd) => void;
 }
 
-/** Of the grace, what saying goodbye may take; the rest is for what an endpoint does afterwards. */
+/** Fraction of the grace period available for the closing handshake. The rest is for the endpoint's later work. */
 export const CLOSE_SHARE = 0.5;
 
-/** A target that has not let an endpoint in for so long owed it an answer. */
+/** A handshake that has been pending this long when the endpoint leaves counts as unanswered. */
 const HANDSHAKE_MS_ENOUGH = 2_000;
 
-/** Cookies know hosts and no schemes: those of http://host go to ws://host. */
+/** Cookies are scoped by host, not by scheme, so those of http://host are sent to ws://host. */
 const placeOf = (url: string): Place => splitUrl(url.replace(/^ws/i, 'http')) ?? { origin: url, path: '/' };
 
-/** A class without promises: tens of thousands of these wait for something to happen. */
+/** A class that uses callbacks instead of promises, because a worker holds tens of thousands of idle instances. */
 export class Visit implements ConnectionListener {
   readonly #group: VisitGroup;
   readonly #init: VisitInit;
   readonly #host: VisitHost;
   #connection: Connection | null = null;
   #session: Session | null = null;
-  /** The latest moment to join by, and after that to have said goodbye. */
+  /** Timer for the join timeout, and later for the closing handshake. */
   #limit: TimerEntry | null = null;
-  /** Until the connection is open. */
+  /** Kept only until the connection is open. */
   #url = '';
-  /** With `silenceMax`: when something came last, and the next look at that. */
+  /** With `silenceMax`: the time of the last received data, and the timer of the next check. */
   #silence: { heardMs: number; look: TimerEntry } | null = null;
   #hasFailed = false;
   #isOver = false;
-  /** After `refused`: the least to wait before another visit, as the target asked. */
+  /** After `refused`: the minimum wait before the next attempt, from Retry-After. */
   retryAfterMs = 0;
 
   constructor(group: VisitGroup, init: VisitInit, host: VisitHost) {
@@ -79,14 +79,14 @@ export class Visit implements ConnectionListener {
     return this.#session !== null;
   }
 
-  /** To be called when the endpoint is asked to leave. */
+  /** Call this when the endpoint is asked to leave. */
   leave(): void {
     const { options, compiled, clock } = this.#group;
     const { leaving, graceMs } = this.#init.context;
     const connection = this.#connection;
     if (this.#isOver || connection === null) return;
-    // There is nobody to say goodbye to in a handshake, and a target that hangs there would keep the participant beyond
-    // its grace.
+    // A connection cannot be closed gracefully during the handshake, and waiting for a hung target would exceed the
+    // grace period.
     if (connection.isConnecting) return this.#leftWaiting(connection);
     if (leaving === 'now' || !connection.isOpen) return this.#end('left');
     for (const message of compiled.goodbye) this.#session?.say(message);
@@ -103,7 +103,7 @@ export class Visit implements ConnectionListener {
 
   #leftWaiting({ pending }: Connection): void {
     const waitedMs = this.#group.clock.nowMs() - this.#init.dueMs;
-    // Who leaves may have come only just now.
+    // A shorter wait is not an error, because the endpoint may have only just started.
     if (waitedMs >= HANDSHAKE_MS_ENOUGH) {
       this.#group.series.connectFailed.add(true);
       this.#fail(UNANSWERED, `${pendingText(pending)} in ${Math.round(waitedMs)} ms, then the endpoint stopped`, pending);

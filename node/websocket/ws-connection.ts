@@ -1,6 +1,6 @@
-// A connection on the `ws` package, which is used here and nowhere else among endpoint types: for who sends at a rate,
-// compresses, or goes through a proxy. The package tells a malformed handshake only in words, and throws errors that
-// nobody listens for.
+// The full WebSocket client, built on the `ws` package, for endpoints that send at a rate, use compression or connect
+// through a proxy. No other endpoint code uses the package. It identifies a malformed handshake only by its error
+// message, and throws errors that have no listener.
 
 import type { Socket } from 'node:net';
 import { type ClientOptions, WebSocket } from 'ws';
@@ -32,12 +32,12 @@ export class WsConnection implements Connection {
   readonly #group: ConnectionGroup;
   readonly #listener: ConnectionListener;
   readonly #socket: WebSocket;
-  /** The way to the target is there, whether the target says anything or not. */
+  /** True once the transport is connected, whether or not the target has responded. */
   #isConnected = false;
   #hasOpened = false;
   #isOver = false;
   #error: NetworkError | null = null;
-  /** Set while the body of a refused handshake is awaited. */
+  /** Set while the body of a rejected handshake is awaited. */
   #refuseByStatus: ((body?: Uint8Array) => void) | null = null;
 
   constructor(group: ConnectionGroup, init: ConnectionInit, listener: ConnectionListener) {
@@ -63,7 +63,7 @@ export class WsConnection implements Connection {
         request.end();
       },
     });
-    // A greeting may come in the same packet as the answer to the upgrade.
+    // Listen early, because a greeting can arrive in the same packet as the upgrade response.
     this.#socket.on('message', (data: Buffer) => this.#isOver || listener.onMessage(data, clock.nowMs()));
     this.#socket.on('pong', (data) => this.#isOver || listener.onPong(data, clock.nowMs()));
     this.#socket.once('upgrade', (answer) =>
@@ -102,7 +102,7 @@ export class WsConnection implements Connection {
   }
 
   #refuse(refusal: Refusal): void {
-    // A status that has arrived explains more than whatever cut off its body.
+    // A status that has arrived is more informative than the error that cut off its body.
     this.#refuseByStatus?.();
     if (this.#isOver) return;
     this.#isOver = true;
@@ -154,7 +154,7 @@ export class WsConnection implements Connection {
   }
 }
 
-/** How the connection is made where TLS or a proxy is in the way; a plain one is made by the package. */
+/** Returns options that open the connection through TLS or a proxy. The package opens plain connections itself. */
 function dialled(url: string, link: Link, timeoutMs: number): ClientOptions {
   const isSecure = /^wss:/i.test(url);
   if (!isSecure && link.proxy === null) return {};
@@ -162,7 +162,7 @@ function dialled(url: string, link: Link, timeoutMs: number): ClientOptions {
   const origin = `${isSecure ? 'https' : 'http'}://${host}`;
   const createConnection = (_options: unknown, created: (error: Error | null, socket?: Socket) => void): void =>
     dial({ link, origin, protocols: ['http/1.1'], session: undefined, timeoutMs }, (error, socket) => {
-      // The answer to the upgrade has its time as well.
+      // The upgrade response needs a timeout too.
       socket?.setTimeout(timeoutMs);
       created(error, socket ?? undefined);
     });

@@ -1,6 +1,6 @@
-// The values in an answer that a later request may send back: members of its JSON, hidden fields and tokens of a page,
-// header fields, places that Location names, cookies; each with the capture that takes it out again. Which of them
-// matter is decided where they turn up (carried-values.ts).
+// Finds the values in a response that a later request might send back: JSON members, hidden fields and tokens in a
+// page, headers, parts of a Location URL, and cookies. Each comes with the capture that extracts it.
+// value-correlator.ts decides which of them are used.
 
 import { jsonText, parseJson } from '../../node/base/json-path.ts';
 import { filters } from '../../node/plan/filters.ts';
@@ -8,20 +8,20 @@ import type { Answer } from './recording.ts';
 
 export interface Found {
   readonly value: string;
-  /** What it is called there: token, csrf_token, id. */
+  /** Its name in the response, such as token, csrf_token or id. */
   readonly name: string;
-  /** As a scenario writes it. */
+  /** The capture definition, in scenario syntax. */
   readonly capture: unknown;
-  /** Words around it: keys on the way to it. */
+  /** Surrounding names, such as the keys on the path to the value. */
   readonly context: string;
-  /** The page writes it with entities. */
+  /** True if the page encodes the value with HTML entities. */
   readonly isHtml: boolean;
 }
 
-/** Long lists repeat themselves. */
+/** Limit on the values per response. Long lists are repetitive. */
 const FOUND_MAX = 50_000;
 const VALUE_LENGTH_MAX = 16_384;
-/** Nothing that anybody sends back. */
+/** Headers whose values a client never sends back. */
 const DULL_HEADERS =
   /^(date|server|vary|via|age|expires|last-modified|connection|keep-alive|content-.*|cache-control|transfer-encoding|strict-transport-security|access-control-.*|x-powered-by|alt-svc|set-cookie|location)$/i;
 
@@ -51,12 +51,12 @@ function* inJson(value: unknown, path: string, name: string): Generator<Found> {
 const escapeRegex = (text: string): string => text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 
 /**
- * Tags with a value, and names with a quoted value behind them in scripts and attributes. All parts are bounded: pages
- * have words of a megabyte in them.
+ * Matches input and meta tags, and token-like names followed by a quoted value in scripts and attributes. Every
+ * quantifier is limited, because pages can contain megabyte-long words.
  */
 const IN_PAGE =
   /<(?:input|meta)\b[^<>]{0,4000}>|(?<![\w-])([\w-]{0,40}?(?:csrf|xsrf|token|nonce|session|secret|api_?key)[\w-]{0,40})["']?\s{0,5}[:=]\s{0,5}(["'])([^"'\\<>\s]{8,4000})\2/gi;
-/** Each is looked for in the whole page. */
+/** Limited because each tag is searched for in the whole page. */
 const TAGS_MAX = 300;
 
 function* inPage(page: string): Generator<Found> {
@@ -76,7 +76,7 @@ function* inTag(tag: string, page: string): Generator<Found> {
   if (name === null || value === null || value.text === '') return;
   const [first, second] = name.at < value.at ? [name, value] : [value, name];
   const pattern = [first, second].map((each) => (each === value ? value.pattern : escapeRegex(each.written))).join('[^>]*?\\s');
-  // Where an earlier tag fits as well, nothing can be said about this one.
+  // Skip the tag if the pattern matches an earlier one, because the capture would be ambiguous.
   const [, taken] = new RegExp(pattern).exec(page) ?? [];
   if (taken !== value.text) return;
   const read = filters.html?.(value.text) ?? value.text;
@@ -86,7 +86,7 @@ function* inTag(tag: string, page: string): Generator<Found> {
 interface Attribute {
   readonly at: number;
   readonly text: string;
-  /** With its name and quotes. */
+  /** The attribute as written, with its name and quotes. */
   readonly written: string;
   readonly pattern: string;
 }
@@ -113,7 +113,7 @@ function* inHeaders({ headers }: Answer): Generator<Found> {
     });
     if (name === 'location') yield* inLocation(value, found);
     if (name === 'set-cookie') {
-      // Some tools put all cookies of an answer into one field, a line each.
+      // Some tools put all cookies of a response into one field, one per line.
       for (const line of value.split('\n')) {
         const [, key = '', text = ''] = /^\s*([^=;\s]+)=([^;]*)/.exec(line) ?? [];
         if (text !== '') yield found(text, `(?:^|, )${escapeRegex(key)}=([^;]+)`, key);
@@ -129,7 +129,7 @@ function* inHeaders({ headers }: Answer): Generator<Found> {
 function* inLocation(location: string, found: (text: string, regex: string | null, key?: string) => Found): Generator<Found> {
   yield found(location, null);
   const [, path = '', query = ''] = /^([^?#]*)\??([^#]*)/.exec(location) ?? [];
-  // What is encoded there would be sent back encoded.
+  // Skip percent-encoded values, because the capture would send them back encoded.
   for (const [name, value] of new URLSearchParams(query))
     if (query.includes(`${name}=${value}`)) yield found(value, `[?&]${escapeRegex(name)}=([^&#]+)`, name);
   const last = path.split('/').at(-1) ?? '';

@@ -1,5 +1,5 @@
-// A body that was sent, in the words of a scenario: as JSON or as a form where that says the very same thing, and else
-// as the text that it was.
+// Converts a recorded request body to scenario keys. It uses `json` or `form` if that reproduces the body exactly, and
+// `text` otherwise.
 
 import { parseJson } from '../../node/base/json-path.ts';
 import { type CarriedValues, JSON_FILTER } from './carried-values.ts';
@@ -8,7 +8,7 @@ import type { SentBody, SentPart } from './recording.ts';
 export const isJsonType = (contentType: string): boolean => /^[\w.-]+\/([\w.-]+\+)?json\s*(;|$)/i.test(contentType);
 const isFormType = (contentType: string): boolean => /^application\/x-www-form-urlencoded/i.test(contentType);
 
-/** Keys of a request; with `text`, somebody must say the content type. */
+/** Returns the body keys of a request. With `text`, the caller must set the content type. */
 export function bodyKeys(body: SentBody, contentType: string, values: CarriedValues): Readonly<Record<string, unknown>> {
   if ('path' in body) return { file: body.path };
   if ('parts' in body) return { multipart: multipartOf(body.parts, values) };
@@ -21,10 +21,10 @@ export function bodyKeys(body: SentBody, contentType: string, values: CarriedVal
   return form === undefined ? { text: values.writeText(text) } : { form };
 }
 
-/** Maps have no order for keys that are numbers, and none for what JavaScript keeps for itself. */
+/** JavaScript objects do not preserve the order of integer keys, and treat __proto__ specially. */
 const isKeyOfMap = (key: string): boolean => !/^\d+$/.test(key) && key !== '__proto__';
 
-/** Whether the scenario's own way of writing JSON gives the same: numbers to the last digit, every key once. */
+/** Returns true if serializing the parsed JSON reproduces the text: exact numbers and no duplicate keys. */
 function isFaithful(text: string, json: unknown): boolean {
   if (text.includes('__proto__')) return false;
   const squeezed = (json: string): string =>
@@ -47,15 +47,15 @@ function jsonOf(json: unknown, name: string, values: CarriedValues): unknown {
   return Object.fromEntries(Object.entries(json).map(([key, inner]) => [values.literal(key), jsonOf(inner, key, values)]));
 }
 
-/** As pages and people write it; JSON that was sent as a form is none. */
+/** Matches form data as pages and people write it, but not JSON that was sent with a form content type. */
 const FORM = /^[\w.~*+[\]%-]+=[^&]*(&[\w.~*+[\]%-]+=[^&]*)*$/;
 
-/** Undefined when the same fields would not come out of it, in the same order. */
+/** Returns undefined if a `form` would not reproduce the same fields in the same order. */
 function formOf(text: string, values: CarriedValues): Readonly<Record<string, string | string[]>> | undefined {
   const fields = [...new URLSearchParams(text)];
   const grouped = Map.groupBy(fields, ([name]) => name);
   const isInOrder = [...grouped.values()].flat().every((field, index) => field === fields[index]);
-  // Bytes of other encodings, and a bare % that is none.
+  // Rejects bytes of other encodings, and a % that does not start an escape.
   const isReadable = !/%(?![\da-f]{2})/i.test(text) && !fields.flat().some((part) => part.includes('\ufffd'));
   if (!FORM.test(text) || !isInOrder || !isReadable || ![...grouped.keys()].every(isKeyOfMap)) return undefined;
   return Object.fromEntries(

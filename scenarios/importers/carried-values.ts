@@ -1,14 +1,14 @@
-// Writes the texts of a recording into a scenario: as they are, with `${` escaped, but for two kinds that would be wrong
-// for everybody else. What an answer gave and a later request sends back is captured there; a password or key becomes a
-// variable. A value that the person sent before any answer had it is the person's own.
+// Correlates the values of a recording while writing them into a scenario. A value that a response returned and a later
+// request sends back becomes a capture, and a password or key becomes a variable. All other text is written literally,
+// with `${` escaped. A value that the user sent before any response contained it is treated as user input.
 
 import { type Found, valuesIn } from './answer-values.ts';
 import type { Answer } from './recording.ts';
 
-/** Where a text stands: names around it tell short ids from other numbers. */
+/** Where a value occurs in a request. The surrounding names distinguish short IDs from other numbers. */
 export interface Place {
   readonly in: 'path' | 'query' | 'header' | 'json' | 'form' | 'text';
-  /** Its field; in a path, the word before it. */
+  /** The field name, or the preceding segment in a path. */
   readonly name: string;
 }
 
@@ -17,29 +17,29 @@ interface Origin extends Found {
 }
 
 const SECRET_FIELD = /passw|passphrase|pwd|secret|api[-_]?key|access[-_]?key|(^|[-_])(pin|otp|cvv|cvc)$|credential/i;
-/** Of these names only what a program made is one: `key=title` sorts a list. */
+/** With these names, only a machine-generated value is a secret: `key=title` just sorts a list. */
 const SECRET_TOKEN = /^(key|token|sig|signature|jwt|bearer)$|(^|[-_])(access|auth|refresh|id|session|bearer)[-_]?token$/i;
 const SECRET_HEADER = /^(authorization|proxy-authorization|cookie)$|api-?key|secret|(^|-)token$|auth-?token/i;
-/** What ids are called. */
+/** Field names that denote IDs. */
 const ID_NAME =
   /(^|[_-])(id|uuid|guid|key|code|token|nonce|slug|number|no|hash|cursor)$|[a-z](Id|ID|Uuid|Key|Code|Token|Nonce|Hash|Cursor)$/;
 const ID_LENGTH_MAX = 64;
-/** Shorter ones are numbers of pages and things. */
+/** Shorter values are usually page numbers or counts. */
 const SAME_LENGTH_MIN = 4;
-/** The same short number means many things; of more than these nobody can choose. */
+/** Maximum origins kept per value, because the same short number can mean many things. */
 const ORIGINS_MAX = 16;
-/** For numbers in JSON. A variable that stands alone has its own type there. */
+/** Filter for numbers in JSON. A variable that is the whole value keeps its own type there. */
 export const JSON_FILTER = ' | json';
 const NAME_LENGTH_MAX = 40;
 
-/** Made by a program: no word, and nothing that a person would type. */
+/** Returns true for a machine-generated value, as opposed to a word or something that a person would type. */
 const isToken = (text: string): boolean =>
   text.length >= 8 && !/[\s,;"'<>{}]/.test(text) && /\d/.test(text) && (/[A-Za-z]/.test(text) || /^\d{8,}$/.test(text));
 const isId = (text: string): boolean => text.length <= ID_LENGTH_MAX && /^[\w-]*\d[\w-]*$/.test(text);
 
 const isSecretField = (name: string, text: string): boolean => SECRET_FIELD.test(name) || (SECRET_TOKEN.test(name) && isToken(text));
 
-/** A name of the language, which nothing else has yet. */
+/** Returns a valid scenario identifier that is not taken yet. */
 function unusedName(text: string, isTaken: (name: string) => boolean): string {
   const base = text
     .replace(/\W+/g, '_')
@@ -53,9 +53,9 @@ function unusedName(text: string, isTaken: (name: string) => boolean): string {
 const singular = (word: string): string => word.toLowerCase().replace(/ies$/, 'y').replace(/s$/, '');
 
 export class CarriedValues {
-  /** A foreign text as the scenario writes it. */
+  /** Escapes recorded text for use in a scenario. */
   readonly literal: (text: string) => string;
-  /** Name -> default. */
+  /** Default values by variable name. */
   readonly variables = new Map<string, string | number>();
   readonly #origins = new Map<string, Origin[]>();
   readonly #sent = new Set<string>();
@@ -65,8 +65,8 @@ export class CarriedValues {
   readonly #wanted: ReadonlySet<string> | undefined;
 
   /**
-   * `variables`: of texts that name them already. `wanted`: every text that will be written, so that of long answers
-   * only those are kept; without it no answer can be learnt from.
+   * `variables` is given if the texts already refer to variables. `wanted` holds every text that will be written, so
+   * that only those are kept from long responses; without it, nothing is learned from responses.
    */
   constructor(variables?: Readonly<Record<string, string>>, wanted?: ReadonlySet<string>) {
     this.#wanted = wanted;
@@ -74,7 +74,7 @@ export class CarriedValues {
     for (const [name, value] of Object.entries(variables ?? {})) this.variables.set(name, value);
   }
 
-  /** `url` gives context to what is in the answer: ids in the answer to /rooms are of rooms. */
+  /** Records the values of a response. `url` provides context: IDs in the response to /rooms are room IDs. */
   learn(request: number, url: string, answer: Answer): void {
     const wanted = this.#wanted;
     if (wanted === undefined) return;
@@ -87,44 +87,44 @@ export class CarriedValues {
     }
   }
 
-  /** Every text that was written. */
+  /** Every text that has been written. */
   get sent(): ReadonlySet<string> {
     return this.#sent;
   }
 
-  /** What the request keeps of its answer. */
+  /** Returns the captures that this request needs. */
   capturesOf(request: number): Readonly<Record<string, unknown>> | undefined {
     const captures = this.#captures[request];
     return captures === undefined ? undefined : Object.fromEntries(captures);
   }
 
-  /** A text that was sent, as the scenario says it. `filter`: how a value must be written there. */
+  /** Converts a sent value to a capture reference, a variable or a literal. `filter` is the template filter that its position needs. */
   write(text: string, place: Place, filter = ''): string {
     if (text === '') return '';
     const origin = this.#originOf(text, place);
     this.#sent.add(text);
     if (origin !== undefined) return this.#reference(text, origin, filter);
     const isSecret = place.in === 'header' ? SECRET_HEADER.test(place.name) : place.in !== 'path' && isSecretField(place.name, text);
-    // A default may not hold a name, and nothing could be passed in its place that does.
+    // A variable's default cannot contain a template reference, and neither can an override.
     if (!isSecret || text.includes('${')) return this.literal(text);
     return this.#variable(place.name, filter === JSON_FILTER ? Number(text) : text, filter === JSON_FILTER ? '' : filter);
   }
 
-  /** `Bearer TOKEN`, `Token token=...`: a value behind a word. */
+  /** Handles a value after a scheme word, such as `Bearer TOKEN` or `Token token=...`. */
   writeHeader(name: string, text: string): string {
     const [, scheme, token] = /^([A-Za-z][\w-]* )(\S+)$/.exec(text) ?? [];
     if (scheme === undefined || token === undefined) return this.write(text, { in: 'header', name });
     return this.literal(scheme) + this.write(token, { in: 'header', name });
   }
 
-  /** Tokens within a text of no known form. */
+  /** Replaces the tokens in a text of unknown format. */
   writeText(text: string): string {
     let written = '';
     let from = 0;
     for (const match of text.matchAll(/[\w.~+/=-]{16,}/g)) {
       const origin = this.#originOf(match[0], { in: 'text', name: '' });
       this.#sent.add(match[0]);
-      // `$${` would be a literal.
+      // A reference after `$` would form the escape `$${`.
       if (origin === undefined || text[match.index - 1] === '$') continue;
       written += this.literal(text.slice(from, match.index)) + this.#reference(match[0], origin, '');
       from = match.index + match[0].length;
@@ -143,11 +143,11 @@ export class CarriedValues {
   #originOf(text: string, place: Place): Origin | undefined {
     const origins = this.#origins.get(text);
     if (origins === undefined || isToken(text)) return origins?.[0];
-    // A passcode that comes back as passcode.
+    // Matches a value that is sent back under the same name, such as passcode.
     const same = text.length < SAME_LENGTH_MIN ? undefined : origins.find(({ name }) => name === place.name);
     if (same !== undefined || (place.in !== 'path' && !ID_NAME.test(place.name))) return same;
     const ids = origins.filter(({ name }) => ID_NAME.test(name));
-    // room_id and /rooms/7 are about what came from rooms.
+    // room_id and /rooms/7 refer to IDs that came from rooms.
     const about = singular(place.in === 'path' ? place.name : place.name.replace(/[_-]?(id|uuid|key|code|number|no)$/i, ''));
     if (about === '') return ids.length === 1 ? ids[0] : undefined;
     return ids.find(({ context }) => context.includes(about));

@@ -1,24 +1,24 @@
-// The commands in what a browser copies for the Windows command line. Two programs read such a line: cmd.exe, to which ^
-// makes the next character an ordinary one, and then curl's own start, which knows quotes and backslashes. Browsers
-// double every backslash for it, which is more than it undoes; what they mean is one.
+// Splits the commands that a browser copies for the Windows command line. Such a line is parsed twice: by cmd.exe,
+// where ^ escapes the next character, and by curl's C runtime, which handles quotes and backslashes. Browsers double
+// every backslash, which is more than the runtime removes; a single one is intended.
 
-/** Longer ones are a browser's, and begin as such. */
+/** Only this much is examined. Longer lines come from a browser, which their beginning shows. */
 const LINE_LENGTH_MAX = 10_000;
 
-/** By how the first command begins: with ^" as browsers have it, or with a line that ends in ^, outside of quotes. */
+/** Detects cmd syntax from the first command: it begins with ^" as browsers write it, or its line ends in ^ outside quotes. */
 export function isForCmd(text: string): boolean {
   const [line = '', first = ''] = /\bcurl(?:\.exe)?[ \t]+(.*)/.exec(text) ?? [];
   const bare = line.slice(0, LINE_LENGTH_MAX).replace(/"(?:[^"\\]|\\.)*"/g, '');
   return first.startsWith('^"') || (/\s\^\s*$/.test(bare) && !/['"]/.test(bare));
 }
 
-/** cmd.exe's part: characters as curl gets them, and null where a command ends. */
+/** Applies the rules of cmd.exe. Yields the characters that curl receives, and null at the end of each command. */
 function* charactersOf(text: string): Generator<string | null> {
   let isQuoted = false;
   for (let at = 0; at < text.length; at++) {
     const character = text[at] as string;
     if (character === '^' && !isQuoted) {
-      // A line end is left out, and what stands behind it is taken as it is.
+      // An escaped line break is dropped, and the character after it is taken literally.
       at += /^\^[ \t]*\r?\n/.exec(text.slice(at, at + 100))?.[0].length ?? 1;
       if (text[at] === '\r') at++;
       if (at < text.length) yield text[at] as string;
@@ -46,7 +46,7 @@ export function cmdCommands(text: string): readonly (readonly string[])[] {
   return commands;
 }
 
-/** Backslashes count before a quote only; two quotes within quotes are one. */
+/** Splits a line into arguments. Backslashes are special only before a quote, and two quotes inside quotes are one. */
 function wordsOf(line: string, isDoubled: boolean): string[] {
   const words: string[] = [];
   let word: string | null = null;

@@ -1,13 +1,13 @@
-// The words of one curl command as requests, by curl's own manual: options with their values, long and short ones, and
-// several addresses, each of which is asked for alike. What a scenario has no words for is told; what speaks of the
-// terminal (-s, -o, -w) is not.
+// Converts the arguments of one curl command to requests, following curl's manual: long and short options with their
+// values, and several URLs that share the same options. Options that a scenario cannot express produce a note. Options
+// that only affect terminal output (-s, -o, -w) are ignored.
 
 import { fail, ok, type Result } from '../../node/base/errors.ts';
 import type { Field, SentBody, SentPart, SentRequest } from './recording.ts';
 
 export interface CurlCommand {
   readonly requests: readonly SentRequest[];
-  /** Keys of the behavior, which speak of its connections. */
+  /** Behavior keys that configure connections. */
   readonly options: Readonly<Record<string, unknown>>;
   readonly followsRedirects: boolean;
   readonly notes: readonly string[];
@@ -36,7 +36,7 @@ const SHORT: Readonly<Record<string, string>> = {
 
 const words = (text: string): ReadonlySet<string> => new Set(text.split(/\s+/));
 
-/** Others with a value, which is no address. */
+/** Other options that take a value, which must not be mistaken for a URL. */
 const VALUED = words(`C D h K o P Q r t w Y y z
   abstract-unix-socket alt-svc aws-sigv4 capath cert-type ciphers config connect-timeout connect-to continue-at create-file-mode
   crlfile curves delegation dns-interface dns-ipv4-addr dns-ipv6-addr dns-servers doh-url dump-header egd-file engine etag-compare
@@ -48,14 +48,14 @@ const VALUED = words(`C D h K o P Q r t w Y y z
   rate request-target resolve retry-delay retry-max-time sasl-authzid service-name socks4 socks4a socks5 socks5-gssapi-service
   socks5-hostname speed-limit speed-time stderr time-cond tls-max tls13-ciphers tlsauthtype tlspassword tlsuser trace trace-ascii
   trace-config unix-socket variable write-out`);
-/** They change what is sent or to whom, and have no counterpart. */
+/** Options that change the request or its destination, and have no equivalent in a scenario. */
 const TOLD = words(`r K z abstract-unix-socket aws-sigv4 config connect-to preproxy proxy1.0 range request-target resolve socks4 socks4a
   socks5 socks5-hostname time-cond unix-socket ntlm negotiate anyauth`);
 
-/** Stands for standard input. */
+/** The file name that replaces standard input. */
 const GIVEN_FILE = './body.txt';
 
-/** What the options of a command add up to. */
+/** The accumulated options of one command. */
 class Command {
   readonly urls: string[] = [];
   readonly headers: Field[] = [];
@@ -78,17 +78,15 @@ class Command {
   followsRedirects = false;
   proxyUser: string | null = null;
 
-  /** A file of the person's, as a scenario names it. */
+  /** Returns the scenario-relative path for a file of the user, and adds a note about it. */
   beside(path: string): string {
     if (path === '-') {
-      this.notes.push(
-        `what curl is given by the program before it (@-) is not known here: write it to ${GIVEN_FILE.slice(2)}, beside the scenario`,
-      );
+      this.notes.push(`data from standard input (@-) cannot be imported: save it as ${GIVEN_FILE.slice(2)} next to the scenario`);
       return GIVEN_FILE;
     }
     const isFar = /^([/~]|[A-Za-z]:|[\w-]+:\/\/)/.test(path);
     const own = isFar ? path.replace(/^.*[/\\]/s, '') : path.replace(/^\.\//, '');
-    this.notes.push(isFar ? `copy ${path} beside the scenario` : `${own} must lie beside the scenario`);
+    this.notes.push(isFar ? `copy ${path} next to the scenario` : `${own} must be next to the scenario`);
     return own.startsWith('../') ? own : `./${own}`;
   }
 
@@ -97,13 +95,13 @@ class Command {
   }
 }
 
-/** `-d @file` is a file; of several pieces only one can be. */
+/** `-d @file` names a file. Only one of several data options can be a file. */
 function addData(command: Command, value: string, mayBeFile: boolean): void {
   if (mayBeFile && value.startsWith('@')) command.file = command.beside(value.slice(1));
   else command.data.push(value);
 }
 
-/** content, =content, name=content, @file, name@file */
+/** Handles the --data-urlencode forms: content, =content, name=content, @file, name@file. */
 function encodedData(value: string): string {
   const [, name = '', content = ''] = /^([^=@]*=)?([\s\S]*)$/.exec(value) ?? [];
   return (name === '=' ? '' : name) + encodeURIComponent(content.toWellFormed());
@@ -114,7 +112,7 @@ function formPart(command: Command, written: string, isPlain: boolean): SentPart
   const name = written.slice(0, at);
   const value = written.slice(at + 1);
   if (isPlain) return { name, text: value };
-  // Postman puts the name of a file in quotes, too.
+  // Postman also quotes file names.
   const [, mark, content = '', said = ''] =
     /^([@<]?)("(?:[^"\\]|\\.)*"|.*?)(;\s*(?:type|filename|headers|encoder)=.*)?$/s.exec(value) ?? [];
   const text =
@@ -125,10 +123,10 @@ function formPart(command: Command, written: string, isPlain: boolean): SentPart
 }
 
 function addHeader(command: Command, line: string): void {
-  if (line.startsWith('@')) command.notes.push(`the header fields in ${line.slice(1)} are left out`);
+  if (line.startsWith('@')) command.notes.push(`the headers in ${line.slice(1)} were not imported`);
   const [, name, end, written = ''] = /^([^:;]+)([:;])([\s\S]*)$/.exec(line) ?? [];
   const value = written.trim();
-  // `Name:` takes curl's own away, and `Name;` is an empty one.
+  // `Name:` removes curl's default header, and `Name;` sends an empty one.
   if (name !== undefined && (value !== '' || end === ';')) command.headers.push([name.trim(), value]);
 }
 
@@ -178,7 +176,7 @@ const valued: Readonly<Record<string, Handler>> = {
   proxy: (command, value) => {
     if (/^(https?:\/\/)?[^:/]/.test(value) && !/^socks/.test(value))
       command.options.proxy = value.includes('://') ? value : `http://${value}`;
-    else command.notes.push(`left out, for want of a counterpart: --proxy ${value}`);
+    else command.notes.push(`not imported, because a scenario has no equivalent: --proxy ${value}`);
   },
   'proxy-user': (command, value) => {
     command.proxyUser = value;
@@ -232,13 +230,13 @@ const switches: Readonly<Record<string, (command: Command) => void>> = {
   },
 };
 
-/** Where curl stands in a command: before it may be sudo, time and variables. */
+/** Returns the index of curl in a command, where it may follow sudo, time or variable assignments. */
 export function curlAt(words: readonly string[]): number | null {
   const at = words.findIndex((word) => /(^|[/\\])curl(\.exe)?$/.test(word));
   return at < 0 || at > 4 ? null : at;
 }
 
-/** Without `curl` itself. */
+/** `given` holds the arguments after `curl`. */
 export function readCurl(given: readonly string[]): Result<readonly CurlCommand[]> {
   const commands: CurlCommand[] = [];
   let command = new Command();
@@ -249,7 +247,8 @@ export function readCurl(given: readonly string[]): Result<readonly CurlCommand[
   const take = (option: string, value: string | undefined): boolean => {
     const name = option.length === 1 ? (SHORT[option] ?? option) : option;
     const handler = Object.hasOwn(valued, name) ? valued[name] : undefined;
-    if (TOLD.has(name)) command.notes.push(`left out, for want of a counterpart: ${option.length === 1 ? '-' : '--'}${option}`);
+    if (TOLD.has(name))
+      command.notes.push(`not imported, because a scenario has no equivalent: ${option.length === 1 ? '-' : '--'}${option}`);
     if (handler !== undefined && value !== undefined) handler(command, value);
     if (handler !== undefined || VALUED.has(name)) return true;
     if (Object.hasOwn(switches, name)) switches[name]?.(command);
@@ -261,7 +260,8 @@ export function readCurl(given: readonly string[]): Result<readonly CurlCommand[
     else if (word.startsWith('--') && word.length > 2) {
       if (take(word.slice(2), given[at + 1])) at++;
     } else if (/^-./.test(word)) {
-      // Several in one word, the last with its value behind it or in the next word: -sSXPOST, -sd '{}'.
+      // Combined short options. The last one takes its value from the rest of the argument or from the next one:
+      // -sSXPOST, -sd '{}'.
       for (let index = 1; index < word.length; index++) {
         const rest = word.slice(index + 1);
         if (!take(word[index] as string, rest === '' ? given[at + 1] : rest)) continue;
@@ -275,11 +275,11 @@ export function readCurl(given: readonly string[]): Result<readonly CurlCommand[
   if (unknown === undefined) return ok(commands);
   const isVariable = unknown.url.includes('${vars.');
   const hint = isVariable
-    ? 'write a line with its value before it: HOST=example.com'
+    ? 'define the variable on an earlier line: HOST=example.com'
     : unknown.url.includes('{{')
-      ? 'put the value in place of {{...}}, which only Postman or Insomnia know'
-      : 'http and https can be imported';
-  return fail({ code: 'QUILT_IMPORT', message: `cannot tell where this goes: ${unknown.url.slice(0, 100)}`, hint });
+      ? 'replace {{...}} with its value, which is defined only in Postman or Insomnia'
+      : 'only http and https URLs can be imported';
+  return fail({ code: 'QUILT_IMPORT', message: `cannot determine the target of this URL: ${unknown.url.slice(0, 100)}`, hint });
 }
 
 function finished(command: Command): CurlCommand {
@@ -291,7 +291,7 @@ function finished(command: Command): CurlCommand {
   } else if (body !== null && !('parts' in body) && !command.isUpload && !command.hasHeader('content-type'))
     command.headers.push(['content-type', 'application/x-www-form-urlencoded']);
   if (command.isGlobbing && urls.some((url) => /[{[][^\]}{[]*[,-][^\]}{[]*[\]}]/.test(url.replace(/\$\{[^}]*\}|^\w+:\/\/\[[^\]]*\]/g, ''))))
-    notes.push('of {a,b} and [1-9] in an address curl makes several; here they stand as they are');
+    notes.push('curl expands {a,b} and [1-9] in a URL to several URLs; the scenario uses them literally');
   if (proxyUser !== null && typeof options.proxy === 'string') options.proxy = options.proxy.replace('://', `://${proxyUser}@`);
   const query = [...command.query, ...(isInQuery ? data.map(readableInUrl) : [])];
   const usual = isHead ? 'HEAD' : command.isUpload ? 'PUT' : body === null ? 'GET' : 'POST';
@@ -315,14 +315,14 @@ function finished(command: Command): CurlCommand {
   return { requests, options: { ...options, ...link }, followsRedirects: command.followsRedirects, notes };
 }
 
-/** Names of the scenario within what was encoded. */
+/** Restores scenario references that were percent-encoded. */
 const readableInUrl = (text: string): string =>
   text.replace(/%24%7B((?:vars|captured)\.\w+)%7D/g, '${$1}').replaceAll('%24%24%7B', '%24%7B');
 
 function bodyOf({ file, parts, data, isJson, notes }: Command): SentBody | null {
   if (parts.length > 0) return { parts };
   if (file !== null) {
-    if (data.length > 0) notes.push('of a body that is made of a file and of text, only the file is in it');
+    if (data.length > 0) notes.push('a body consists of both a file and text; only the file was imported');
     return { path: file };
   }
   return data.length === 0 ? null : { text: data.join(isJson ? '' : '&') };

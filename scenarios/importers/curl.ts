@@ -1,5 +1,5 @@
-// curl commands, as "Copy as cURL" of browsers gives them for any shell and as people type them: one after the other
-// they are a journey. What a command line says about the terminal (-s, -o) has no place in a scenario.
+// Imports curl commands, as typed or as produced by a browser's "Copy as cURL" for any shell. A sequence of commands
+// becomes a journey. Options for terminal output (-s, -o) are ignored.
 
 import { fail, ok, type Result } from '../../node/base/errors.ts';
 import { stemOf } from '../../node/base/plain-name.ts';
@@ -12,9 +12,9 @@ import type { Recording, SentRequest } from './recording.ts';
 import { type Kept, type ShellScript, shellCommands } from './shell-commands.ts';
 import { remarked } from './yaml-text.ts';
 
-/** Before it may stand a prompt, a variable, a path, sudo. */
+/** curl may follow a prompt, a variable assignment, a path or sudo. */
 const CURL = /(?:^|[\s;&|(/\\])curl(?:\.exe)?\s/;
-/** Firefox writes ^& for & to every shell, in case it is Windows'. */
+/** Firefox escapes & as ^& for every shell, in case it is cmd.exe. */
 const isByFirefox = (text: string): boolean => / Firefox\/\d/.test(text) && !/[^^]&/.test(text.replaceAll(' && ', ''));
 
 export const curl: Importer = {
@@ -25,14 +25,14 @@ export const curl: Importer = {
 
 function read({ name, text }: ImportSource): Result<ImportedScenario> {
   const refuse = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', file: name, message, hint });
-  if (/Invoke-(WebRequest|RestMethod)/.test(text)) return refuse('is for PowerShell', 'copy it from the browser as cURL');
+  if (/Invoke-(WebRequest|RestMethod)/.test(text)) return refuse('is a PowerShell command', 'use "Copy as cURL" in the browser instead');
   const script = scriptOf(text);
   if (!script.ok) return fail(...script.problems.map((problem) => ({ ...problem, file: name })));
   const commands: CurlCommand[] = [];
   const keeps = new Map<SentRequest, Kept>();
   for (const words of script.value.commands) {
     const at = curlAt(words);
-    // Others are what is done with the answers: jq, echo, sleep.
+    // Other commands only process the responses: jq, echo, sleep.
     if (at === null) continue;
     const read = readCurl(words.slice(at + 1));
     if (!read.ok) return fail(...read.problems.map((problem) => ({ ...problem, file: name })));
@@ -47,16 +47,18 @@ function read({ name, text }: ImportSource): Result<ImportedScenario> {
     .flatMap((command) => command.requests)
     .map((request) => {
       const [name, where] = keeps.get(request) ?? [];
-      // Many scripts only look whether there was an answer.
+      // Many scripts store a response without sending it again.
       if (name === undefined || !sent.includes(`\${captured.${name}}`)) return request;
-      if (where === null) notes.push(`${name} is the whole answer of ${request.url}: say under captures what your script takes of it`);
+      if (where === null)
+        notes.push(`${name} is the whole response of ${request.url}: specify the part that your script uses under captures`);
       return { ...request, captures: { [name]: where ?? { text: true } } };
     });
-  if (requests.length === 0) return refuse('has no curl command with an address', "write it as curl 'https://...'");
+  if (requests.length === 0) return refuse('has no curl command with a URL', "use the form curl 'https://...'");
   const { unset } = script.value;
-  if (unset.length > 0) notes.unshift(`$${unset.join(', $')} of your shell: pass -e ${unset[0]}=..., or fill it in under variables`);
+  if (unset.length > 0) notes.unshift(`$${unset.join(', $')} from your shell: pass -e ${unset[0]}=..., or set a value under variables`);
   const blanks = JSON.stringify(requests.map(({ url, headers }) => [url, headers])).match(/\{\{[\w.-]+\}\}/g) ?? [];
-  if (blanks.length > 0) notes.unshift(`${[...new Set(blanks)].join(', ')}: put the values there, which only Postman or Insomnia know`);
+  if (blanks.length > 0)
+    notes.unshift(`${[...new Set(blanks)].join(', ')}: fill in the values, which are defined only in Postman or Insomnia`);
   const shared = sharedByAll(commands);
   notes.push(...shared.notes);
   const host = /^https?:\/\/([^/:]+)/.exec(requests[0]?.url ?? '')?.[1] ?? 'curl';
@@ -69,10 +71,10 @@ function read({ name, text }: ImportSource): Result<ImportedScenario> {
   });
 }
 
-/** Of a behavior, and the option of curl that says it. */
+/** Behavior keys, with the curl options that set them. */
 const OF_CONNECTIONS = { http2: '--http2', insecureTls: '-k', tls: '--cert, --cacert', proxy: '--proxy' } as const;
 
-/** All requests of a journey have the same connections, and go after redirects alike. */
+/** All requests of a journey share the connection settings and the redirect policy. */
 function sharedByAll(commands: readonly CurlCommand[]): Pick<Recording, 'options' | 'notes'> {
   const options = Object.assign({}, ...commands.map((command) => command.options));
   const differ = (of: (command: CurlCommand) => unknown): boolean => new Set(commands.map((each) => JSON.stringify(of(each)))).size > 1;
@@ -80,18 +82,18 @@ function sharedByAll(commands: readonly CurlCommand[]): Pick<Recording, 'options
     ...Object.entries(OF_CONNECTIONS).flatMap(([key, written]) => (differ((command) => command.options[key]) ? [written] : [])),
     ...(differ(({ followsRedirects }) => followsRedirects) ? ['-L'] : []),
   ];
-  // Without -L it shows a redirect and does not go there.
+  // Without -L, curl does not follow redirects.
   if (!commands.some(({ followsRedirects }) => followsRedirects))
-    options.redirects = remarked(0, 'none are followed: curl does it with -L');
-  return { options, notes: mixed.length === 0 ? [] : [`${mixed.join(', ')}: not in all of the commands, and here for all requests`] };
+    options.redirects = remarked(0, 'redirects are not followed, as in curl without -L');
+  return { options, notes: mixed.length === 0 ? [] : [`${mixed.join(', ')}: used in only some commands, but applied to all requests`] };
 }
 
-const EXPECTED = remarked('2xx', 'who is sent elsewhere, as to a login page, has failed');
-/** Forms are answered with the page to go on with. */
+const EXPECTED = remarked('2xx', 'a redirect, for example to a login page, counts as a failure');
+/** A form submission is usually answered with a redirect to the next page. */
 const isForm = ({ method, headers, body }: SentRequest): boolean =>
   method !== 'GET' && body !== null && ('parts' in body || /^application\/x-www-form/i.test(contentTypeOf({ headers })));
 
-/** What every request says of itself stands once. */
+/** Moves options that all requests share to the behavior. */
 function withTerms(requests: readonly SentRequest[], options: Recording['options']): Pick<Recording, 'requests' | 'options'> {
   const isAlike = new Set(requests.map(({ terms }) => JSON.stringify(terms))).size === 1;
   const isFollowing = options.redirects === undefined;

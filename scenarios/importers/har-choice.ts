@@ -1,21 +1,21 @@
-// Which requests of a recording a load test makes: those to the site that was visited, without what is the same bytes
-// for everybody. Whatever is left out is said in a line, with the word that keeps it.
+// Selects the requests of a recording that belong in a load test: those to the visited site, without static assets.
+// Each kind of omitted request produces a note, with the flag that includes it.
 
 import { type HarEntry, isOwnAccord, isSocket, isStatic, isStream } from './har-entry.ts';
 import { mainSite, siteOf } from './sites.ts';
 
 export interface Choice {
   readonly entries: readonly HarEntry[];
-  /** Whether load may go there. */
+  /** Returns whether the URL belongs to the site under test. */
   readonly isOurs: (url: string) => boolean;
-  /** WebSockets, each address once. */
+  /** WebSocket connections, one per URL. */
   readonly sockets: readonly HarEntry[];
   readonly notes: readonly string[];
 }
 
 const hostOf = (url: string): string => URL.parse(url)?.host ?? '';
 
-/** `keep`: `static`, or hosts. */
+/** `keep` lists `static` or additional hosts. */
 export function chooseEntries(all: readonly HarEntry[], keep: readonly string[]): Choice {
   const byServer = new Set(all.filter(({ isByWorker }) => !isByWorker).map(({ url }) => url));
   const asked = all.filter((entry) => !isOwnAccord(entry) && !(entry.isByWorker && byServer.has(entry.url)));
@@ -30,17 +30,22 @@ export function chooseEntries(all: readonly HarEntry[], keep: readonly string[])
   const sockets = new Map(ours.filter(isSocket).map((entry) => [entry.url.replace(/\?.*/s, ''), entry]));
   const plain = ours.filter((entry) => !isStream(entry));
   const wanted = keep.includes('static') ? plain : plain.filter((entry) => !isStatic(entry));
-  // Some tools save requests alone.
+  // Some tools save only the requests, without responses.
   const entries = wanted.some(({ status }) => status > 0) ? wanted.filter(({ status }) => status > 0) : wanted;
   const notes = [
-    foreign.length > 0 ? `requests to ${listOf(foreign)}; --keep HOST for one that is yours` : '',
-    streams.length > 0 ? `streams of events, ${listOf(streams)}` : '',
+    foreign.length > 0 ? `requests to ${listOf(foreign)}; use --keep HOST for a host that is yours` : '',
+    streams.length > 0 ? `event streams: ${listOf(streams)}` : '',
     plain.length > wanted.length
-      ? `${counted(plain.length - wanted.length, 'file')} of the page (pictures, styles, scripts); --keep static has them`
+      ? `${counted(plain.length - wanted.length, 'static file')} (images, styles, scripts); use --keep static to include them`
       : '',
-    wanted.length > entries.length ? `${counted(wanted.length - entries.length, 'request')} without an answer` : '',
+    wanted.length > entries.length ? `${counted(wanted.length - entries.length, 'request')} without a response` : '',
   ];
-  return { entries, isOurs, sockets: [...sockets.values()], notes: notes.filter((note) => note !== '').map((note) => `left out: ${note}`) };
+  return {
+    entries,
+    isOurs,
+    sockets: [...sockets.values()],
+    notes: notes.filter((note) => note !== '').map((note) => `not imported: ${note}`),
+  };
 }
 
 const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;

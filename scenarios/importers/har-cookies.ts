@@ -1,12 +1,12 @@
-// Cookies that a browser had before a recording began. Those that answers set come again by themselves; without these a
-// journey that was recorded logged in would find a login page.
+// Finds the cookies that the browser had before the recording began. Cookies that responses set are obtained again
+// during the run, but without the earlier ones, a journey recorded while logged in would reach a login page.
 
 import type { HarEntry } from './har-entry.ts';
 
-/** Of counters and banners, which no application asks for. */
+/** Analytics and consent cookies, which no application needs. */
 const DULL = /^(_ga|_gid|_gat|_gcl|_fbp|_hj|_pk_|_uet|__utm|ajs_|amplitude|optanon|cookieconsent|intercom)/i;
 
-/** As a Cookie field; empty when there were none. */
+/** Returns them as the value of a Cookie header, or '' if there were none. */
 export function cookiesFromBefore(entries: readonly HarEntry[]): string {
   const set = new Set<string>();
   const before = new Map<string, string>();

@@ -1,14 +1,13 @@
-// One entry of a HAR file (HTTP Archive 1.2) in the form that all browsers agree on. They leave members out, write null
-// or -1 for what they do not know, and add some of their own (_resourceType); whatever is not as expected counts as not
-// there.
+// Normalizes one entry of a HAR file (HTTP Archive 1.2) across browsers. Browsers omit members, write null or -1 for
+// unknown values, and add their own (_resourceType). Any unexpected value is treated as absent.
 
 import { z } from 'zod';
 import { fieldOf } from './headers.ts';
 import type { Answer, Field, SentBody, SentPart } from './recording.ts';
 
-/** What is said later is said by a person. */
+/** WebSocket messages sent later than this after opening are assumed to be user actions. */
 const OPENING_S = 1;
-/** Chromium tells seconds of the epoch, and Playwright milliseconds. */
+/** Chromium writes epoch seconds, and Playwright milliseconds. */
 const EPOCH_S_MAX = 1e11;
 const SAID_MAX = 20;
 
@@ -63,16 +62,16 @@ const STATIC_TYPES =
   /^(image|font|audio|video)\/|^text\/(css|javascript)|^application\/(javascript|x-javascript|font|x-font|wasm|vnd\.ms-fontobject)/;
 const STATIC_PATHS = /\.(css|m?js|map|png|jpe?g|gif|svg|webp|avif|ico|woff2?|ttf|otf|eot|mp[34]|webm|ogg)$/i;
 
-/** The same bytes for everybody, which browsers keep. */
+/** Returns true for a static asset, which is the same for all users and is cached by browsers. */
 export const isStatic = ({ kind, contentType, url }: HarEntry): boolean =>
   STATIC_KINDS.has(kind) || STATIC_TYPES.test(contentType) || STATIC_PATHS.test(url.replace(/\?.*$/s, ''));
 
 export const isSocket = ({ kind, url, status }: HarEntry): boolean => kind === 'websocket' || status === 101 || /^wss?:/i.test(url);
 
-/** It lasts as long as the page does: nobody waits for its end. */
+/** Returns true for a long-lived connection, whose end the page does not wait for. */
 export const isStream = (entry: HarEntry): boolean => isSocket(entry) || entry.contentType.startsWith('text/event-stream');
 
-/** What browsers and proxies ask for themselves; and what never left the machine, such as data: and blob: URLs. */
+/** Returns true for requests that the browser or a proxy makes automatically, and for local URLs such as data: and blob:. */
 export const isOwnAccord = ({ kind, method, url, headers }: HarEntry): boolean =>
   kind === 'preflight' ||
   method === 'CONNECT' ||
@@ -86,23 +85,23 @@ export interface HarEntry {
   readonly headers: readonly Field[];
   readonly hasCookies: boolean;
   readonly body: SentBody | null;
-  /** It had one, whether or not the recording has it. */
+  /** True if the request had a body, even if the recording lacks it. */
   readonly hasBody: boolean;
-  /** The page's own worker answered; what that asked the server for is an entry, too. */
+  /** True if a service worker responded. Its own request to the server is a separate entry. */
   readonly isByWorker: boolean;
-  /** What a browser says that it was for: document, image, websocket, preflight ... */
+  /** The browser's resource type: document, image, websocket, preflight and so on. */
   readonly kind: string;
   readonly contentType: string;
   readonly isPage: boolean;
   readonly status: number;
   readonly answerHeaders: readonly Field[];
-  /** As the recording has it; answerOf reads it. */
+  /** The response body as recorded. responseOf decodes it. */
   readonly content: { readonly text: string; readonly encoding: string };
-  /** Where a redirect led, as it was said. */
+  /** The redirect target, as written in the response. */
   readonly location: string;
-  /** Of a WebSocket: texts that were sent as soon as it was open. */
+  /** For a WebSocket: the text messages sent right after it opened. */
   readonly said: readonly string[];
-  /** Its answer is that of where a redirect led. */
+  /** True if the response is that of the redirect's final target. */
   readonly isFollowed?: boolean;
   readonly startMs: number;
   readonly endMs: number;
@@ -116,7 +115,7 @@ function jsonIn(written: string): unknown {
   }
 }
 
-/** Null when it is no entry. */
+/** Returns null if the text is not a valid entry. */
 export function readEntry(written: string): HarEntry | null {
   const parsed = entryShape.safeParse(jsonIn(written));
   if (!parsed.success) return null;
@@ -172,11 +171,11 @@ function bodyOf({ mimeType, text, encoding, params }: PostData, contentType: str
   const parts = params.map(({ name, value, fileName, contentType: own }): SentPart => ({ name, text: value, file: fileName, type: own }));
   if (boundary !== undefined) {
     const all = text === '' ? parts : partsOf(plainText(text, encoding), boundary);
-    // Safari keeps nothing of a form with files.
+    // Safari records nothing of a form with files.
     return all.length === 0 ? null : { parts: all };
   }
   if (text === '' && params.length > 0) return { text: new URLSearchParams(params.map(({ name, value }) => [name, value])).toString() };
-  // Firefox has kept the header fields of forms before their text.
+  // Firefox puts the headers of a form before its text.
   return text === '' ? null : { text: plainText(text, encoding).replace(/^content-type: [^\r\n]*\r\n(content-length: \d+\r\n)?\r\n/i, '') };
 }
 

@@ -1,6 +1,6 @@
-// A recording has every step of a redirect as a request of its own, and a scenario's client follows redirects by itself.
-// So what it will follow is folded into the request that led there; unless a redirect leads to somebody else's host, or
-// hands over a value that a later request needs: then the scenario makes each step itself, and follows none.
+// Collapses redirect chains. A recording has each hop as a separate request, but a scenario's client follows redirects
+// automatically, so a chain is merged into its first request. If a redirect leads to a third-party host or carries a
+// value that a later request needs, the scenario instead makes each hop explicitly and follows none.
 
 import type { HarEntry } from './har-entry.ts';
 
@@ -11,13 +11,13 @@ export interface Folded {
   readonly entries: readonly HarEntry[];
   /** Whether the client follows redirects. */
   readonly follows: boolean;
-  /** Origins that it comes to in doing so. */
+  /** Origins that the followed redirects lead to. */
   readonly ledTo: readonly string[];
 }
 
 export function foldRedirects(entries: readonly HarEntry[], isOurs: (url: string) => boolean): Folded {
   const folded: HarEntry[] = [];
-  /** Where redirects led that nobody followed yet -> the request that began it. */
+  /** Maps each pending redirect target to the request that started its chain. */
   const open = new Map<string, number>();
   const handed = new Set<string>();
   const ledTo = new Set<string>();

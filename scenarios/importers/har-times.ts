@@ -1,18 +1,18 @@
-// How long a person waited before going on, from the times of a recording: from when the last thing that was going on
-// had ended to the next request. Whole and half seconds, because nobody means 2.137 s.
+// Derives think times from the timestamps of a recording: the idle time between the end of all earlier requests and the
+// next one. The values are rounded to whole or half seconds.
 
 import { type HarEntry, isStream } from './har-entry.ts';
 
-/** Longer ones wait for news. */
+/** A longer request is assumed to be a long poll. */
 const REQUEST_MS_MAX = 10_000;
-/** Shorter ones are the page's own work. */
+/** A shorter gap is the page's own processing time. */
 const THINK_MS_MIN = 300;
-/** Who went for a coffee. */
+/** Longer pauses are capped, because the user was probably away. */
 const THINK_MS_MAX = 60_000;
 
 const rounded = (ms: number): number => (ms < 10_000 ? Math.max(500, Math.round(ms / 500) * 500) : Math.round(ms / 1000) * 1000);
 
-/** After each of `entries`; `all` in the order of their beginnings. The last one thinks as long as the mean of the others. */
+/** Returns the think time after each of `entries`. `all` must be sorted by start time. The last think time is the mean of the others. */
 export function thinkTimes(entries: readonly HarEntry[], all: readonly HarEntry[]): readonly number[] {
   const thinks: number[] = [];
   let busyUntilMs = Number.NEGATIVE_INFINITY;
@@ -24,7 +24,7 @@ export function thinkTimes(entries: readonly HarEntry[], all: readonly HarEntry[
       busyUntilMs = Math.max(busyUntilMs, isWaitedFor ? other.endMs : other.startMs);
     }
     const idleMs = startMs - busyUntilMs;
-    // Without times in the recording this is no number, and no pause.
+    // If the recording has no timestamps, this is NaN and yields no pause.
     if (index > 0) thinks.push(idleMs >= THINK_MS_MIN ? Math.min(THINK_MS_MAX, rounded(idleMs)) : 0);
   }
   const pauses = thinks.filter((ms) => ms > 0);

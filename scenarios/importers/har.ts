@@ -1,6 +1,6 @@
-// A HAR file, as browsers and proxies save what they saw: the journey of one person. Its entries are read one by one, so
-// that a file of hundreds of megabytes needs little more memory than its text. What becomes of them is in the files
-// beside: which ones stay (har-choice), what redirects led to, the pauses between them, cookies from before.
+// Imports a HAR file, as saved by browsers and proxies, as the journey of one user. Entries are parsed one at a time,
+// so a file of hundreds of megabytes needs little more memory than its text. The other har-*.ts files select the
+// entries and handle redirects, think times and preexisting cookies.
 
 import { fail, ok, type Result } from '../../node/base/errors.ts';
 import { stemOf } from '../../node/base/plain-name.ts';
@@ -25,16 +25,16 @@ export const har: Importer = {
 };
 
 interface Visit {
-  /** In the order in which they were sent. */
+  /** Sorted by start time. */
   readonly entries: readonly HarEntry[];
   readonly notes: readonly string[];
 }
 
 function readVisit(text: string): Result<Visit> {
   const refuse = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', message, hint });
-  const again = 'save it again from the network panel of the browser';
+  const again = "save it again from the browser's network panel";
   const items = itemsAt(text.replace(/^\ufeff/, ''), ['log', 'entries']);
-  if (items === null) return refuse('is no HAR file: it has no log.entries', again);
+  if (items === null) return refuse('is not a HAR file: it has no log.entries', again);
   const entries: HarEntry[] = [];
   let isCut = false;
   for (const item of items) {
@@ -43,14 +43,14 @@ function readVisit(text: string): Result<Visit> {
       break;
     }
     const entry = readEntry(item.text);
-    if (entry === null) return refuse(`its request number ${entries.length + 1} cannot be read`, again);
-    // Most of a large file are pictures, of which nobody wants to know more than their number.
+    if (entry === null) return refuse(`request number ${entries.length + 1} cannot be parsed`, again);
+    // Drop the bodies of static assets, which make up most of a large file and are only counted.
     entries.push(isStatic(entry) ? { ...entry, content: { text: '', encoding: '' } } : entry);
   }
-  if (entries.length === 0 && isCut) return refuse('ends within its first request', again);
-  if (entries.length === 0) return refuse('has no requests in it', 'open the network panel first, then load the page, then save');
-  const notes = isCut ? [`the file ends in the middle, after ${entries.length} whole requests`] : [];
-  // Some tools write them as they were answered.
+  if (entries.length === 0 && isCut) return refuse('is truncated within its first request', again);
+  if (entries.length === 0) return refuse('contains no requests', 'open the network panel first, then load the page, then save');
+  const notes = isCut ? [`the file is truncated after ${entries.length} complete requests`] : [];
+  // Some tools write the entries in order of completion.
   return ok({ entries: entries.toSorted((one, other) => one.startMs - other.startMs), notes });
 }
 
@@ -76,7 +76,7 @@ function scenarioOf({ name, text }: ImportSource, visit: Visit, { keep = [] }: I
     };
   });
   const hasCookies = chosen.entries.some((entry) => entry.hasCookies);
-  // Chromium leaves out who somebody is, unless it is told otherwise.
+  // By default, Chromium removes cookies and credentials from an export.
   const isCleaned = !hasCookies && /"name"\s*:\s*"WebInspector"/.test(text.slice(0, 1000)) && !requests.some(hasLogin);
   const options = {
     ...(hasCookies || isCleaned ? { cookies: true } : {}),
@@ -95,27 +95,29 @@ function scenarioOf({ name, text }: ImportSource, visit: Visit, { keep = [] }: I
   });
 }
 
-/** What a recording does not hold, and the scenario would need. */
+/** Returns notes on data that the scenario needs but the recording lacks. */
 function missingIn(entries: readonly HarEntry[], { cookie, isCleaned }: { cookie: string; isCleaned: boolean }): string[] {
   const parts = entries.flatMap(({ body }) => (body !== null && 'parts' in body ? body.parts : []));
   const uploads = new Map(parts.flatMap(({ name, file, text }) => (file !== undefined && isLost(text) ? [[file, name]] : [])));
   const [files, fields] = [[...uploads.keys()], [...uploads].map(([file, name]) => `${name}: { file: './${file}' }`)];
   const bodiless = entries.filter((entry) => entry.body === null && entry.hasBody);
   return [
-    ...(cookie === '' ? [] : ['the recording begins logged in, and its cookies will end some day: record from the login on']),
-    ...(isCleaned ? ['no Authorization fields are in it: if your service wants them, have Chromium save the HAR with sensitive data'] : []),
+    ...(cookie === '' ? [] : ['the recording starts logged in, and its cookies will expire: record again, starting with the login']),
+    ...(isCleaned
+      ? ['the recording has no Authorization headers: if your service needs them, export the HAR from Chromium with sensitive data']
+      : []),
     ...(files.length === 0
       ? []
-      : [`uploaded files are not in it: put ${listOf(files)} beside the scenario, and write ${listOf(fields)} under multipart`]),
+      : [`the recording lacks the uploaded files: put ${listOf(files)} next to the scenario, and add ${listOf(fields)} under multipart`]),
     ...(bodiless.length === 0
       ? []
       : [
-          `the recording lacks the body of ${listOf(bodiless.map(({ method, url }) => `${method} ${URL.parse(url)?.pathname}`))}: write it there, under multipart, form or json`,
+          `the recording lacks the body of ${listOf(bodiless.map(({ method, url }) => `${method} ${URL.parse(url)?.pathname}`))}: add it under multipart, form or json`,
         ]),
   ];
 }
 
 const hasLogin = ({ headers }: SentRequest): boolean => headers.some(([name]) => name.toLowerCase() === 'authorization');
 
-/** Bytes that are no text do not come through JSON. */
+/** Binary data does not survive in JSON text. */
 const isLost = (text: string): boolean => text === '' || text.includes('\ufffd');

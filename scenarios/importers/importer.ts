@@ -1,35 +1,35 @@
-// The contract of an importer: it makes a scenario out of what another tool wrote (a browser's HAR, a curl command,
-// SIPp's XML). It reads text and answers text, and says what it could not carry over; files, terminals and pages are its
-// callers'. A new importer is one new file here and a row in ../import-scenario.ts.
+// The interface of an importer, which converts another tool's output (a browser's HAR file, curl commands, SIPp XML) to
+// a scenario. It takes text and returns text, with notes on what it could not convert; the caller handles all I/O. To
+// add one, create a file in this folder and list it in import-scenario.ts.
 
 import type { Result } from '../../node/base/errors.ts';
 
 export interface ImportSource {
-  /** How the new scenario would name this file: relative to itself, with `/`. */
+  /** The path of this file relative to the new scenario, with `/` separators. */
   readonly name: string;
   readonly text: string;
-  /** Files in the same folder that may belong to it, named likewise; of a long one its beginning will do. */
+  /** Files in the same folder that may be related, named in the same way. The beginning of a long file is sufficient. */
   readonly beside?: readonly { readonly name: string; readonly text: string }[];
 }
 
 export interface ImportOptions {
-  /** Of a recording, what is left out otherwise: `static` for pictures, styles and scripts, or names of other hosts. */
+  /** Parts of a recording to include that are omitted by default: `static` for images, styles and scripts, or other host names. */
   readonly keep?: readonly string[];
 }
 
 export interface ImportedScenario {
-  /** YAML that validates as it is. */
+  /** YAML that is valid without changes. */
   readonly text: string;
-  /** What was left out, guessed or must still be filled in; a sentence each, the most important first. */
+  /** One sentence for each item that was omitted, guessed or must still be filled in, most important first. */
   readonly notes: readonly string[];
-  /** Whether the scenario names the source, which then has to stay where `name` says. */
+  /** True if the scenario refers to the source file, which must then stay at the path in `name`. */
   readonly needsSource: boolean;
 }
 
 export interface Importer {
-  /** For people: "a HAR file". */
+  /** A description for users, such as "a HAR file". */
   readonly about: string;
-  /** By what is in it; its name is a hint at most. */
+  /** Detects the format by content. The file name is at most a hint. */
   readonly recognizes: (source: ImportSource) => boolean;
   readonly read: (source: ImportSource, options: ImportOptions) => Result<ImportedScenario>;
 }
