@@ -1,30 +1,34 @@
-// bootstrap/RIGHTS.md is what the clouds' tables of rights say, so that the document never asks for more or less than
-// the code uses. `vitest -u` writes it anew.
+// Generates docs/cloud-permissions.md from the providers' permission tables, so that the page lists exactly what the code
+// uses. `vitest -u` rewrites the page.
 
 import { expect, it } from 'vitest';
 import type { CloudType } from '../../bootstrap/cloud.ts';
 import { loadCloudType } from '../../node/runtime/cloud-registry.ts';
 
-const HEADER = `# Rights
+const HEADER = `# Cloud permissions
 
-The least that a launch needs at each vendor, made from the tables of what the code calls. \`quilt-swarm doctor --cloud NAME --rights\` prints
-the same. Written by a test: change the tables, not this file.
+This page lists the minimum permissions that [\`launch\`](cloud.md) needs at each provider: an IAM policy for AWS, a custom role for GCE,
+and access rules for an OpenStack application credential. \`quilt-swarm doctor --cloud NAME --rights\` prints the same text. A test
+generates this page from the API calls that the code declares, so do not edit it by hand.
 
-No credential of the launcher ever goes to a machine. A machine has its ticket, and ends by the means of its vendor: power off on AWS, max
-run duration on GCE, its kill timer everywhere.
+Your credentials are never sent to an instance. An instance receives the ticket, and ends by its provider's own mechanism: power-off on
+AWS, the maximum run duration on GCE, and a shutdown timer everywhere.
 
-A committee needs no further permissions. It gets a second security group or firewall rule in each of its regions, whose name ends in
-\`-committee\`, and larger disks are ordered with their instances.
+A committee needs no additional permissions. It gets a second security group or firewall rule in each of its regions, with a name that
+ends in \`-committee\`. Larger disks are requested together with their instances.
+
+[Uploading artifacts to S3](cloud.md#upload-artifacts-to-s3) and [volumes with a customer-managed key](cloud.md#aws-launch-templates)
+need further policies.
 `;
 
-it('the document of least rights is what the clouds say', async () => {
+it('the permissions page matches what the providers declare', async () => {
   const sections: string[] = [];
   for (const name of ['aws', 'gce', 'openstack']) {
     const type = await loadCloudType(name);
     if (!type.ok) throw new Error(name);
     sections.push(sectionOf(type.value));
   }
-  await expect(`${HEADER}\n${sections.join('\n')}`).toMatchFileSnapshot('../../bootstrap/RIGHTS.md');
+  await expect(`${HEADER}\n${sections.join('\n')}`).toMatchFileSnapshot('../../docs/cloud-permissions.md');
 });
 
 function sectionOf({ name, summary, leastRights }: CloudType): string {

@@ -1,4 +1,4 @@
-// The CI jobs of scenarios/RECIPES.md, carried out as their servers do: the shell lines are taken out of the page's YAML
+// The CI jobs of docs/ci.md, carried out as their servers do: the shell lines are taken out of the page's YAML
 // and run by bash, each step of a GitHub job by itself with a summary file of its own, a GitLab job as one script. The
 // target is here, and `my-service.yaml` drives it. The one line that needs a registry, `npm install --global`, installs
 // this checkout's program instead: `npm` is a script in PATH that does nothing, and `quilt-swarm` another that starts it.
@@ -31,9 +31,9 @@ interface GitLabJob {
   };
 }
 
-const page = readFileSync(fileURLToPath(new URL('../../scenarios/RECIPES.md', import.meta.url)), 'utf8');
+const page = readFileSync(fileURLToPath(new URL('../../docs/ci.md', import.meta.url)), 'utf8');
 const [github, gitlab] = blocksOf(page)
-  .filter(({ language, heading }) => language === 'yml' && heading === 'A CI job')
+  .filter(({ language, heading }) => language === 'yml' && ['GitHub Actions', 'GitLab CI'].includes(heading))
   .map((block) => parse(block.text)) as [GitHubJob, GitLabJob];
 
 let kit: SwarmKit;
@@ -93,7 +93,7 @@ it('the GitHub job passes, and its page has the result and the comparison', { ti
   }
   expect(summaries).toHaveLength(2);
   expect(summaries[0]).toMatch(/^### (PASS|TAINTED): my-service\n[\s\S]*\| list \|/);
-  expect(summaries[1]).toMatch(/^### (PASS|TAINTED): my-service beside an earlier run\n[\s\S]*\| list p\(95\) \| \\<\+50% \|/);
+  expect(summaries[1]).toMatch(/^### (PASS|TAINTED): my-service compared with an earlier run\n[\s\S]*\| list p\(95\) \| \\<\+50% \|/);
   const kept = github.jobs.load.steps.find(({ with: files }) => files !== undefined);
   expect(kept?.if).toBe('always()');
   expect(globSync(kept?.with?.path ?? '', { cwd: kit.folder }).map((path) => path.split('/').at(-1))).toContain('summary.json');

@@ -1,6 +1,5 @@
-// Holds the pages to the program: every scenario in them parses, every command line uses verbs and flags that exist,
-// every link leads somewhere, and the tables of keys, stages, metrics, aggregations and exit codes say what the code
-// says. Nothing here starts a process.
+// Checks the manual against the program: scenarios parse, command lines use existing commands and flags, links resolve,
+// and the tables of keys, stages, metrics, aggregations and exit codes match the code. No test here starts a process.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -16,6 +15,7 @@ import { parseScoutFile } from '../../node/scout/allow-file.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { renderProblems } from '../../scenarios/problems.ts';
 import { STAGES, scenarioShape } from '../../scenarios/schema.ts';
+import { renderCliReference } from '../../tools/cli-reference.ts';
 import {
   anchorsOf,
   type Block,
@@ -45,21 +45,38 @@ const pagesBelow = (folder: string): string[] =>
     return entry.isDirectory() ? pagesBelow(path) : path.endsWith('.md') ? [path] : [];
   });
 const pages = pagesBelow('');
-const language = 'scenarios/README.md';
-const typePage = (type: string): string => `node/endpoints/${type}/README.md`;
+const scenarioPage = 'docs/scenarios.md';
+const typePage = (type: string): string => `docs/endpoints/${type}.md`;
 
-it('finds the pages that must be there', () => {
-  expect(pages).toEqual(
-    expect.arrayContaining([
-      'README.md',
-      'node/README.md',
-      'node/endpoints/README.md',
-      ...endpointTypes.map(({ type }) => typePage(type)),
-      language,
-      'tools/README.md',
-      'tools/target/README.md',
-    ]),
-  );
+const REQUIRED_PAGES = [
+  ['README', 'getting-started', 'concepts', 'scenarios', 'endpoint-types', 'results', 'test-target'],
+  ['cli', 'limits', 'security', 'troubleshooting', 'benchmarks', 'architecture', 'testing', 'contributing'],
+].flat();
+
+describe('layout of the manual', () => {
+  it('has the required pages, and one for every endpoint type', () => {
+    const required = [...REQUIRED_PAGES.map((name) => `docs/${name}.md`), ...endpointTypes.map(({ type }) => typePage(type))];
+    expect(pages).toEqual(expect.arrayContaining(required));
+  });
+
+  it('keeps every page in docs/, except the README and the changelog', () => {
+    expect(pages.filter((page) => !page.startsWith('docs/')).sort()).toEqual(['CHANGELOG.md', 'README.md']);
+  });
+
+  it('lists every page in the index', () => {
+    const listed = linksOf(read('docs/README.md')).map((link) => join('docs', link));
+    expect(pages.filter((page) => !page.endsWith('README.md') && !listed.includes(page))).toEqual([]);
+  });
+});
+
+it('docs/cli.md is up to date (regenerate it with npm run docs:cli)', async () => {
+  expect(read('docs/cli.md')).toBe(await renderCliReference());
+});
+
+it('docs/benchmarks.md has a row for every benchmark, and no other', () => {
+  const benchmarks = readdirSync(join(root, 'tools/bench')).flatMap((file) => (file.endsWith('.ts') ? [file.slice(0, -3)] : []));
+  const listed = [...read('docs/benchmarks.md').matchAll(/^\| `([\w-]+)(?: --quick)?` \|/gm)].map(([, name]) => name);
+  expect(listed.sort()).toEqual(benchmarks.sort());
 });
 
 describe.each(pages)('%s', (page) => {
@@ -85,7 +102,7 @@ describe.each(pages)('%s', (page) => {
     expect(complaints).toEqual([]);
   });
 
-  it('wraps its prose, so that a change shows as a line and not as a paragraph', () => {
+  it('wraps its prose, so that diffs show single lines', () => {
     const long = proseOf(markdown)
       .split('\n')
       .filter((line) => line.length > 160 && !/^(\||!\[)/.test(line));
@@ -98,7 +115,7 @@ describe.each(pages)('%s', (page) => {
   });
 });
 
-it('the check of commands can fail', async () => {
+it('the command check rejects invalid command lines', async () => {
   const wrong = [
     'quilt-swarm rnu x.yaml',
     'quilt-swarm run',
@@ -113,8 +130,8 @@ it('the check of commands can fail', async () => {
 });
 
 const isWithMistakes = ({ text }: Block): boolean => text.startsWith('# typo.yaml');
-const csv = blocksOf(read(language)).find((block) => block.language === 'csv')?.text ?? '';
-/** A machine on which every program is installed, and a folder with the page's CSV file and the exec examples. */
+const csv = blocksOf(read('docs/test-data.md')).find((block) => block.language === 'csv')?.text ?? '';
+/** Mock files: every program is installed, and the folder has the manual's CSV file and the exec examples. */
 const contents: readonly (readonly [ending: string, text: string])[] = [
   ['/users.csv', `SEQUENTIAL\n${csv.replace(/^.*\n/, '')}`],
   ['.csv', csv],
@@ -127,9 +144,10 @@ const files = {
     /\.(csv|pem)$/.test(path) || existsSync(join(root, 'node/endpoints/examples', path)) || path === './my-call.xml',
   commandExists: () => true,
 };
-/** Pages of `bootstrap/` show files of other tools in YAML; the file of metric sources is read by metric-kit.test.ts. */
+/** Pages whose YAML is not a scenario: a GCE role, and a file of metric sources. Other tests check both. */
+const OTHER_YAML_PAGES = ['docs/cloud-permissions.md', 'docs/monitoring-sources.md'];
 const yamlBlocks = pages
-  .filter((page) => !page.startsWith('bootstrap/') && page !== 'node/metrics/README.md')
+  .filter((page) => !OTHER_YAML_PAGES.includes(page))
   .flatMap((page) =>
     blocksOf(read(page))
       .filter((block) => block.language === 'yaml' && !isWithMistakes(block))
@@ -137,21 +155,21 @@ const yamlBlocks = pages
   );
 
 describe('scenarios in the pages', () => {
-  it('are there, whole ones and parts', () => {
+  it('include complete scenarios and fragments', () => {
     const whole = yamlBlocks.filter(({ text }) => /^name:/m.test(text) && /^groups:/m.test(text));
-    expect(whole.map(({ place }) => place.split(':')[0])).toEqual(expect.arrayContaining(['README.md', language]));
+    expect(whole.map(({ place }) => place.split(':')[0])).toEqual(expect.arrayContaining(['README.md', scenarioPage]));
     expect(yamlBlocks.length).toBeGreaterThan(15);
   });
 
   const isScoutFile = ({ text }: Block): boolean => /^(labels|processes|watch|allow):/m.test(text);
 
-  it.each(yamlBlocks.filter(isScoutFile))("$place is a scout's file", ({ text }) => {
+  it.each(yamlBlocks.filter(isScoutFile))('$place is a valid scout file', ({ text }) => {
     const result = parseScoutFile(text, 'scout.yaml', [...faultTypes.keys()]);
     expect(result.ok ? '' : renderProblems(result.problems)).toBe('');
   });
 
   it.each(yamlBlocks.filter((block) => !isScoutFile(block)))('$place validates', ({ text, page, heading }) => {
-    // A part of a scenario is put into a whole one, under the endpoint type that its page or its heading names.
+    // A fragment is completed to a scenario, with the endpoint type that its page or heading names.
     const given = parse(text) as Record<string, unknown>;
     const whole = wholeScenario(given, endpointTypes.find(({ type }) => page === typePage(type))?.type ?? heading);
     const variables = typeof given.variables === 'object' ? { target: 'http://127.0.0.1:1', password: 'x', peak: '3' } : {};
@@ -166,20 +184,20 @@ describe('scenarios in the pages', () => {
     expect(result.ok ? '' : renderProblems(result.problems)).toBe('');
   });
 
-  it('the one with mistakes gets the problems that the page shows', () => {
-    const blocks = blocksOf(read(language));
+  it('the invalid example produces the errors that the page shows', () => {
+    const blocks = blocksOf(read(scenarioPage));
     const at = blocks.findIndex(isWithMistakes);
     const result = parseScenario(blocks[at]?.text ?? '', 'typo.yaml', { endpointTypes });
     expect(`${result.ok ? '' : renderProblems(result.problems)}\n`).toBe(blocks[at + 1]?.text);
   });
 
-  it('the smallest one has 15 lines', () => {
-    expect(blocksOf(read(language))[0]?.text.trimEnd().split('\n')).toHaveLength(15);
+  it('the minimal example has 15 lines', () => {
+    expect(blocksOf(read(scenarioPage))[0]?.text.trimEnd().split('\n')).toHaveLength(15);
   });
 });
 
 const shapes = { scenario: scenarioShape, ...Object.fromEntries(endpointTypes.map(({ type, options }) => [type, options])) };
-/** The tables behind `<!-- KIND: ... -->`, in whatever page they stand. */
+/** Returns the tables of all pages that follow a `<!-- KIND: ... -->` marker. */
 const tablesOf = (kind: string) =>
   pages.flatMap((page) => markedTables(read(page)).flatMap((table) => (table.marker.startsWith(`${kind}: `) ? [{ ...table, page }] : [])));
 const keyTables = tablesOf('keys');
@@ -192,7 +210,7 @@ describe('tables of keys', () => {
     expect(paths).toEqual(expect.arrayContaining(['scenario', ...sections, ...groups, ...endpointTypes.map(({ type }) => type)]));
   });
 
-  it('stand in the page of their endpoint type', () => {
+  it('are on the page of their endpoint type', () => {
     const strays = keyTables.filter(({ marker, page }) => {
       const [root = ''] = marker.slice(6).split('.');
       return root !== 'scenario' && page !== typePage(root);
@@ -214,7 +232,7 @@ describe('tables of keys', () => {
   });
 });
 
-/** The table whose header begins with this cell. */
+/** Returns the rows of the table whose first header cell is `first`. */
 function rowsUnder(markdown: string, first: string): string[][] {
   const lines = markdown.split('\n');
   const at = lines.findIndex((line) => line.startsWith(`| ${first} |`));
@@ -230,10 +248,10 @@ function rowsUnder(markdown: string, first: string): string[][] {
 }
 const wordsIn = (cell: string): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, word = '']) => word);
 
-it('every promise has a row in node/README.md, with its tests', () => {
-  const rows = markedTables(read('node/README.md')).find(({ marker }) => marker === 'promises')?.rows ?? [];
+it('every promise has a row with its tests in docs/architecture.md', () => {
+  const rows = markedTables(read('docs/architecture.md')).find(({ marker }) => marker === 'promises')?.rows ?? [];
   expect(rows.map(([name]) => name)).toEqual(['P1', 'P2', 'P3', 'P4', 'P5', 'P6', 'P7', 'P8']);
-  // That the files exist is a matter of links, above; here that each promise has some, and that they are tests.
+  // The link test checks that the files exist. This one checks that each promise links to at least one, and only to tests.
   for (const [name = '', , tests = ''] of rows) {
     const files = linksOf(tests);
     expect([name, files.length > 0]).toEqual([name, true]);
@@ -243,7 +261,7 @@ it('every promise has a row in node/README.md, with its tests', () => {
 
 it('every package is listed with its reason, and no other', () => {
   const { dependencies, devDependencies, optionalDependencies } = JSON.parse(read('package.json')) as Record<string, object>;
-  const listed = markedTables(read('node/PACKAGES.md'))
+  const listed = markedTables(read('docs/dependencies.md'))
     .filter(({ marker }) => marker === 'packages')
     .flatMap(({ rows }) => rows.flatMap(([names = '']) => wordsIn(names)));
   expect(listed.sort()).toEqual(Object.keys({ ...dependencies, ...devDependencies, ...optionalDependencies }).sort());
@@ -251,11 +269,13 @@ it('every package is listed with its reason, and no other', () => {
 
 it('every shipped scenario is in the list', () => {
   const shipped = readdirSync(join(root, 'scenarios')).filter((name) => name.endsWith('.yaml'));
-  expect(linksOf(read(language)).filter((link) => link.endsWith('.yaml'))).toEqual(expect.arrayContaining(shipped));
+  expect(linksOf(read(scenarioPage)).filter((link) => link.endsWith('.yaml'))).toEqual(
+    expect.arrayContaining(shipped.map((name) => `../scenarios/${name}`)),
+  );
 });
 
-it('the table of stages says what each needs and may have', () => {
-  const rows = rowsUnder(read(language), 'stage').map(([stage = '', needs = '', may = '']) => [
+it('the table of stages lists the required and optional keys of each', () => {
+  const rows = rowsUnder(read('docs/load-profiles.md'), 'Stage').map(([stage = '', needs = '', may = '']) => [
     /`(\w+):/.exec(stage)?.[1],
     wordsIn(needs),
     wordsIn(may),
@@ -267,26 +287,26 @@ it('the table of stages says what each needs and may have', () => {
   expect(rows).toEqual(stages);
 });
 
-/** Their pages lead to those of the types that they are made of. */
+/** Composite endpoint types. Their pages link to the metric tables of their component types. */
 const MADE_OF: Readonly<Record<string, readonly string[]>> = { viewer: ['hls', 'websocket'] };
 
-it.each(Object.entries(MADE_OF))('%s measures what %j do', (of, parts) => {
+it.each(Object.entries(MADE_OF))('%s records only metrics of %j', (of, parts) => {
   const known = metricRows(endpointTypes.filter(({ type }) => parts.includes(type)));
   expect(known).toEqual(expect.arrayContaining(metricRows(endpointTypes.filter(({ type }) => type === of))));
 });
 
 const described = endpointTypes.map(({ type }) => type).filter((type) => !(type in MADE_OF));
 
-it.each(['every run', ...described])('the table of metrics of %s is the registry', (of) => {
+it.each(['every run', ...described])('the table of metrics of %s matches the registry', (of) => {
   const tables = tablesOf('metrics').filter(({ marker }) => marker === `metrics: ${of}`);
   const declared = of === 'every run' ? builtinMetricRows(endpointTypes) : metricRows(endpointTypes.filter(({ type }) => type === of));
-  // exec has no metrics of its own: a scenario declares them.
+  // The exec type has no table, because the scenario declares its metrics.
   const written = tables.map(({ rows }) => rows.map((row) => `| ${row.join(' | ')} |`).sort());
   expect(written).toEqual(declared.length === 0 ? [] : [declared.sort()]);
 });
 
-it('the table of aggregations is that of the threshold language', () => {
-  const rows = rowsUnder(read(language), 'kind of metric').map(([kind = '', names = '']) => [
+it('the table of aggregations matches the threshold syntax', () => {
+  const rows = rowsUnder(read('docs/thresholds.md'), 'Metric kind').map(([kind = '', names = '']) => [
     kind,
     wordsIn(names)
       .map((name) => name.replace('(N)', ''))
@@ -297,20 +317,12 @@ it('the table of aggregations is that of the threshold language', () => {
   );
 });
 
-/** Codes that no run can end with yet. Whoever makes one possible takes it out of here, and the table asks for its row. */
+/** Codes that no run can end with yet. Remove a code from this list when it becomes possible; the tables then need a row. */
 const RESERVED: readonly number[] = [EXIT.abortedByScenario];
 
-it('the table of exit codes in README.md is EXIT, without those that are reserved', () => {
-  const pairs = rowsUnder(read('README.md'), 'exit').flatMap(([code = '', meaning = '', , second = '', other = '']) => [
-    [code, meaning],
-    [second, other],
-  ]);
-  const codes = pairs
-    .filter(([code]) => code !== '')
-    .flatMap(([code = '', meaning]) => {
-      expect(meaning).not.toBe('');
-      return code.split('/').map((part) => Number(part));
-    });
+it.each(['docs/cli.md', 'docs/troubleshooting.md'])('%s explains every exit code that is not reserved', (page) => {
+  const rows = rowsUnder(read(page), 'Exit code');
+  expect(rows.filter(([, meaning = '']) => meaning === '')).toEqual([]);
   const possible = Object.values<number>(EXIT).filter((code) => !RESERVED.includes(code));
-  expect([...codes].sort((a, b) => a - b)).toEqual(possible.sort((a, b) => a - b));
+  expect(rows.map(([code]) => Number(code))).toEqual(possible.sort((a, b) => a - b));
 });

@@ -101,12 +101,13 @@ letOthersGoFirst(2);
 describe('the archive', () => {
   it('holds what runs, its manual, and nothing else', () => {
     const runs =
-      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json)$|package\.json$|LICENSE$|docs\/[\w-]+\.md$|bootstrap\/Dockerfile$|([\w-]+\/)*[A-Z-]+\.md$|tools\/console\/scoreboard\.png$)/;
+      /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json)$|package\.json$|LICENSE$|(README|CHANGELOG)\.md$|docs\/([\w-]+\/)?[\w-]+\.md$|docs\/scoreboard\.png$|bootstrap\/Dockerfile$)/;
     const paths = packed.files.map(({ path }) => path);
     expect(paths.filter((path) => !runs.test(path))).toEqual([]);
     expect(paths).toEqual(
       expect.arrayContaining(['dist/quilt-swarm.mjs', 'dist/worker.mjs', 'dist/console/index.html', 'scenarios/demo.yaml']),
     );
+    expect(paths).toEqual(expect.arrayContaining(['CHANGELOG.md', 'docs/README.md', 'docs/endpoints/http.md', 'docs/scoreboard.png']));
     expect(packed.size).toBeLessThan(10e6);
   });
 });

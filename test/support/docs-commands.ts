@@ -1,6 +1,6 @@
-// Whether a command line that a page shows would be understood: verbs by main.ts, their arguments and flags by the
-// verbs' own commander definitions (parsed, never carried out), npm scripts by package.json, flags of the tools by
-// their sources. Answers complaints, empty when all is well.
+// Validates a command line from the manual without running it. Commands and their flags are parsed with their commander
+// definitions, npm scripts are looked up in package.json, and the flags of tools are looked up in their sources.
+// Each function returns a list of errors, which is empty for a valid command line.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,10 +9,10 @@ import type { VerbModule } from '../../node/commands/parts/verbs.ts';
 import { isAddress } from '../../scenarios/quick.ts';
 import { proseOf } from './docs.ts';
 
-/** `mentioned`: in running text, where arguments may be left out. */
+/** `mentioned` is for commands in running text, where arguments may be omitted. */
 export type Mode = 'whole' | 'mentioned';
 
-/** Programs of any machine, whose flags are theirs. */
+/** Standard programs, whose flags are not checked. */
 const ORDINARY = new Set(['cat', 'cd', 'curl', 'git', 'jq', 'kill', 'ls', 'tail']);
 const NPM_OWN = new Set(['link', 'ci', 'install', 'test']);
 
@@ -28,9 +28,9 @@ export async function commandComplaint(root: string, words: readonly string[], m
   if (program === 'node' && first === 'tools/target/main.ts') return verbComplaint(root, ['target', ...rest], mode);
   if (program === 'node' || program === 'npx') {
     const gone = words.filter((word) => /^(\w+\/)+[\w.-]+\.ts$/.test(word) && !existsSync(join(root, word)));
-    return gone.flatMap((path) => complain(`there is no ${path}`));
+    return gone.flatMap((path) => complain(`${path} does not exist`));
   }
-  return ORDINARY.has(program) ? [] : complain('no program that this test knows');
+  return ORDINARY.has(program) ? [] : complain('unknown program');
 }
 
 function npmComplaint(root: string, first: string, rest: readonly string[]): string[] {
@@ -52,8 +52,8 @@ async function verbComplaint(root: string, words: readonly string[], mode: Mode)
   const line = `quilt-swarm ${words.join(' ')}`;
   if (verb === '--help' || verb === '--version') return [];
   if (isAddress(verb)) return verbComplaint(root, ['run', ...words], mode);
-  // Each verb is a file of its name, and test/smoke/completion.test.ts holds the program to that.
-  if (!/^[a-z]+$/.test(verb) || !existsSync(join(root, `node/commands/${verb}.ts`))) return [`${line}: there is no verb ${verb}`];
+  // Each command is defined in a file with its name, which test/smoke/completion.test.ts verifies.
+  if (!/^[a-z]+$/.test(verb) || !existsSync(join(root, `node/commands/${verb}.ts`))) return [`${line}: unknown command ${verb}`];
   const { command: define } = (await import(`../../node/commands/${verb}.ts`)) as VerbModule;
   const command = define();
   command.exitOverride().configureOutput({ writeErr: () => {}, writeOut: () => {} });
@@ -68,7 +68,7 @@ async function verbComplaint(root: string, words: readonly string[], mode: Mode)
   return [];
 }
 
-/** Command lines in running text: code spans that begin with one of our programs. */
+/** Returns the command lines in running text: code spans that begin with one of our programs. */
 export const inlineCommands = (markdown: string): string[][] =>
   [...proseOf(markdown).matchAll(/`((?:quilt-swarm|npm (?:run|start --)|npx vitest|node tools\/target\/main\.ts) [^`]+)`/g)].map(
     ([, text = '']) => text.split(/\s+/),

@@ -1,5 +1,5 @@
-// Parts of scenarios that a page shows, made whole: sections are put into a scenario that has everything they may refer
-// to, and what belongs into a group goes into one, of the endpoint type that the heading above names.
+// Completes the scenario fragments in the manual so that they can be validated. Top-level sections are added to a scenario
+// that defines everything they may refer to. Group keys are put into a group of the endpoint type that the heading names.
 
 import { scenarioShape } from '../../scenarios/schema.ts';
 import { keysOf } from './docs.ts';
@@ -28,7 +28,7 @@ function wholeGroup(part: Mapping, heading: string, length = '10s'): Mapping {
   return { type, load, behavior: TYPES[type], ...part };
 }
 
-/** The same object when it is whole already. */
+/** Returns `given` itself if it is already a complete scenario. */
 export function wholeScenario(given: Mapping, heading: string): Mapping {
   if (given.name !== undefined && given.groups !== undefined) return given;
   const sections = Object.keys(keysOf(scenarioShape) ?? {});

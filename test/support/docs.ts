@@ -1,6 +1,6 @@
-// Reads the documentation as data, so that tests can hold it to the program: fenced blocks with the heading above them,
-// tables behind a marker (`<!-- keys: http.requests -->`), relative links, command lines; and the shape of a scenario's
-// keys, found by a path such as `scenario.groups.load`.
+// Parses the manual, so that tests can check it against the program: fenced blocks with their headings, tables that follow
+// a marker (`<!-- keys: http.requests -->`), relative links and command lines. It also looks up the schemas of scenario
+// keys by a path such as `scenario.groups.load`.
 
 import type { ZodType } from 'zod';
 import { BUILTIN_METRICS } from '../../node/report/builtin-metrics.ts';
@@ -10,7 +10,7 @@ export interface Block {
   readonly language: string;
   readonly text: string;
   readonly line: number;
-  /** The nearest heading above, without its marks. */
+  /** The nearest heading above the block, without the leading `#`. */
   readonly heading: string;
 }
 
@@ -33,7 +33,7 @@ export function blocksOf(markdown: string): Block[] {
   return blocks;
 }
 
-/** The text with everything in fences left out, line for line. */
+/** Returns the text with the lines of fenced blocks blanked, so that line numbers are preserved. */
 export function proseOf(markdown: string): string {
   let isInside = false;
   return markdown
@@ -46,7 +46,7 @@ export function proseOf(markdown: string): string {
     .join('\n');
 }
 
-/** Heading -> the anchor that GitHub gives it. */
+/** Returns the anchors that GitHub generates for the headings. */
 export const anchorsOf = (markdown: string): string[] =>
   [...proseOf(markdown).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
     heading
@@ -56,7 +56,7 @@ export const anchorsOf = (markdown: string): string[] =>
       .replaceAll(' ', '-'),
   );
 
-/** Targets of all links that are no web addresses. Code spans are no links. */
+/** Returns the targets of all relative links. Code spans are ignored. */
 export const linksOf = (markdown: string): string[] =>
   [
     ...proseOf(markdown)
@@ -79,7 +79,7 @@ const cellsOf = (line: string): string[] =>
     .split('|')
     .map((cell) => cell.trim());
 
-/** Tables that stand right below `<!-- MARKER -->`. */
+/** Returns the tables that directly follow a `<!-- MARKER -->` line. */
 export function markedTables(markdown: string): Table[] {
   const lines = markdown.split('\n');
   return lines.flatMap((line, index) => {
@@ -92,7 +92,7 @@ export function markedTables(markdown: string): Table[] {
   });
 }
 
-/** What stands in `code marks`, or null. */
+/** Returns the content of a cell that is a code span, or null. */
 export const codeIn = (cell: string): string | null => /^`(.*)`$/.exec(cell)?.[1] ?? null;
 
 interface Definition {
@@ -107,8 +107,8 @@ interface Definition {
 }
 
 /**
- * The keys of the map that a schema describes: through defaults, lists, maps of names, and unions with one map among
- * their forms.
+ * Returns the keys of the object that a schema describes. Looks through defaults, arrays, records, and unions that have
+ * an object among their options.
  */
 export function keysOf(schema: ZodType): Readonly<Record<string, ZodType>> | null {
   const { type, innerType, in: input, element, valueType, options, shape, getter } = schema.def as unknown as Definition;
@@ -118,7 +118,7 @@ export function keysOf(schema: ZodType): Readonly<Record<string, ZodType>> | nul
   return next === undefined ? null : keysOf(next);
 }
 
-/** `http.requests.checks` -> the keys of a check. `roots` gives the schema of the first word. */
+/** Returns the keys at a path such as `http.requests.checks`. `roots` maps the first segment to its schema. */
 export function keysAt(path: string, roots: Readonly<Record<string, ZodType>>): Readonly<Record<string, ZodType>> {
   const [first = '', ...rest] = path.split('.');
   let schema = roots[first];
@@ -137,21 +137,21 @@ const BUILTIN_NAMES = new Set(BUILTIN_METRICS.map(({ name }) => name));
 const metricCells = ({ kind, unit, tags, help }: MetricDeclaration): string =>
   `${kind} | ${unit} | ${(tags ?? []).map((tag) => `\`${tag}\``).join(' ')} | ${help}`;
 
-/** The table of metrics that every run may have, with the types that record those which not all do. */
+/** Returns the table rows of the built-in metrics, each with the endpoint types that record it. */
 export const builtinMetricRows = (types: readonly TypeFacts[]): string[] =>
   BUILTIN_METRICS.map((metric) => {
     const emitters = types.filter(({ metrics }) => metrics.some(({ name }) => name === metric.name)).map(({ type }) => type);
     return `| \`${metric.name}\` | ${emitters.length === 0 ? 'every run' : emitters.join(', ')} | ${metricCells(metric)} |`;
   });
 
-/** The table of the metrics that these types declare beside the built-in ones. */
+/** Returns the table rows of the metrics that these types declare in addition to the built-in ones. */
 export const metricRows = (types: readonly TypeFacts[]): string[] =>
   types
     .flatMap(({ metrics }) => metrics)
     .filter(({ name }) => !BUILTIN_NAMES.has(name))
     .map((metric) => `| \`${metric.name}\` | ${metricCells(metric)} |`);
 
-/** Command lines of a shell block: comments and `> FILE` gone, `a && b` apart, words split as a shell would. */
+/** Splits a shell block into commands and their arguments. Drops comments and `> FILE`, and separates `a && b`. */
 export function commandsOf(shell: string): string[][] {
   return shell
     .replaceAll(/\\\n/g, ' ')
