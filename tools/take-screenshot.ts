@@ -17,12 +17,12 @@ const program = fileURLToPath(new URL('../node/quilt-swarm.mjs', import.meta.url
 const scenario = fileURLToPath(new URL('../scenarios/demo.yaml', import.meta.url));
 const usual = fileURLToPath(new URL('console/scoreboard.png', import.meta.url));
 const DESK = { width: 1280, height: 2400 };
-/** Below the first charts. */
+/** Margin below the first row of charts. */
 const MARGIN_PX = 12;
 /** By this time the charts show the loss of the node and the recovery. */
 const TAKEN_AT = /^00:2[4-6]\s*\//;
 
-/** The link that it prints for browsers. */
+/** Returns the console link that the run prints. */
 async function linkOf(run: ChildProcess): Promise<string> {
   if (run.stderr !== null)
     for await (const line of createInterface({ input: run.stderr })) {
@@ -34,7 +34,7 @@ async function linkOf(run: ChildProcess): Promise<string> {
 
 const folder = mkdtempSync(join(tmpdir(), 'quilt-picture-'));
 const target = await startTarget({});
-// So few that a busy machine keeps up with their media.
+// Only two meetings, so that a busy machine can keep up with their media.
 const places = ['-e', 'meetings=2', '-e', `target=${target.url}`, '-e', `sip=127.0.0.1:${target.sipPort}`, '--run-folder', folder];
 const run = spawn(process.execPath, [program, 'run', scenario, '-n', '3', '--console', ...places], { stdio: ['ignore', 'ignore', 'pipe'] });
 const ended = new Promise((resolve) => run.once('close', resolve));

@@ -1,13 +1,12 @@
-// Bounds that page and server both keep: the schemas refuse what is beyond them, and the page's fields do not let it be
-// written.
+// Limits shared by the page and the server: the schemas reject larger values, and the page's form fields prevent them.
 
-/** Local nodes of one run. */
+/** Maximum number of local nodes in a run. */
 export const NODES_MAX = 50;
-/** Words of --on, or of --mix, in one launch. */
+/** Maximum number of --on or --mix arguments in a launch. */
 export const PLACEMENTS_MAX = 32;
-/** Of the planned load, by an order. */
+/** Maximum scale factor of the planned load. */
 export const FACTOR_MAX = 100;
-/** A file that somebody drops onto the page, as it is. A browser's recording of a long visit has this much. */
+/** Maximum size of an uploaded file before encoding. A HAR recording of a long visit can reach this size. */
 export const FILE_BYTES_MAX = 24 * 1024 * 1024;
-/** What happened in a run, as the console keeps it and the page shows it. */
+/** Maximum number of events that the console keeps and the page shows. */
 export const EVENTS_MAX = 2000;

@@ -1,12 +1,13 @@
-// Which of two reports of one run tells more of it. A node that was cut off judges alone, seconds before the swarm's
-// report is written or long after, so what comes last is not what counts. Pure; page and server both keep to it.
+// Decides which of two reports of the same run is more complete. An isolated node writes a local report, which may
+// arrive before or after the swarm's, so the latest report is not necessarily the best. Both the page and the server
+// use this rule.
 
 import type { Summary } from '../../node/report/summary-types.ts';
 
-/** The whole swarm's: there is no better one to wait for. */
+/** Returns whether the report covers the whole swarm, so that no better one will follow. */
 export const isWhole = ({ run }: Summary): boolean => run.madeAloneBy === undefined;
 
-/** Of another run, `report` is no better one of this. */
+/** Returns false for reports of different runs. */
 export function isMoreComplete(report: Summary, before: Summary): boolean {
   if (report.run.runId !== before.run.runId) return false;
   if (isWhole(report) !== isWhole(before)) return isWhole(report);

@@ -32,15 +32,15 @@ export const refusal = named(
 
 /** The meaning of each error status, used in hints and in the OpenAPI document. */
 export const REFUSED = {
-  400: 'The request is not what the schema allows; `key` names the field.',
-  401: 'No session, or a token or code that is wrong, used or too old.',
-  403: 'A session or token that only reads, or a request from another site.',
-  404: 'There is no such thing.',
-  409: 'Understood, and the state of things forbids it now.',
-  413: 'The body is larger than the server takes.',
+  400: 'The request does not match the schema; `key` names the field.',
+  401: 'There is no session, or the token or code is invalid, used or expired.',
+  403: 'The session or token is read-only, or the request comes from another site.',
+  404: 'The resource does not exist.',
+  409: 'The request is valid but conflicts with the current state.',
+  413: 'The body exceeds the size limit.',
   415: 'The body is not JSON.',
-  429: 'Too many tries; the header retry-after says how many seconds to wait.',
-  500: 'A fault of the console itself.',
+  429: 'Too many requests; the Retry-After header gives the seconds to wait.',
+  500: 'An internal error of the console.',
   503: 'Too many live sockets are open.',
 } as const;
 

@@ -1,8 +1,8 @@
-// The one question a second that all watchers of a console share: the swarm's state, and what is new in the run by the
-// second. A swarm that does not answer is said to be away at once and asked again; what was known stays with the pages,
-// and with the console for pages that come later. While nobody looks nobody is asked, but for a swarm of which nothing
-// lies on this machine: its end would be missed, since nodes are gone half a second after it. Towards the end the
-// report is asked for several times a second.
+// Polls the swarm once per second for its state and new timeline points, and broadcasts them to all open pages. An
+// unreachable swarm is reported immediately and polled again; the last known data stays available, also to pages that
+// connect later. Polling stops while no page is open, except for a remote swarm, whose report would otherwise be missed
+// because its nodes exit half a second after the end. Near the end of a run, the report is polled several times per
+// second.
 
 import type { Result } from '../../../node/base/errors.ts';
 import type { LiveTimeline, RunReport, TimelineAnswer } from '../../../node/runtime/collector.ts';
@@ -15,68 +15,68 @@ import { createKnownRun, type KnownRun } from './known-run.ts';
 import { createStartedFeed } from './started-feed.ts';
 import { t0SwarmMsOf } from './state.ts';
 
-/** Of a run whose nodes are gone, nobody's notes are told: its report has them. */
+/** A timeline read from a finished run has no notes; they are in its report. */
 export type Told = LiveTimeline & Partial<TimelineAnswer>;
 
-/** What is watched: a running swarm, through any of its nodes. */
+/** The watched swarm, reached through any of its nodes. */
 export interface FeedSource {
-  /** Another one = everything begins anew. */
+  /** A change of this ID resets the feed. */
   readonly id: string;
   /** Its run folder or data folder on this machine, if it has one. */
   readonly folder?: string | null;
-  /** Nothing of it lies on this machine: what is not asked for in time is never known here. */
+  /** Whether the swarm stores no data on this machine, so that data not polled in time is lost. */
   readonly isFar: boolean;
-  /** Its nodes are processes of one `quilt-swarm run`. */
+  /** Whether all nodes are processes of one `quilt-swarm run`. */
   readonly isOneMachine: boolean;
   status(): Promise<Result<StatusView>>;
-  /** Beyond this moment from T0; undefined = all, also of a run whose nodes are gone, where it was written down. */
+  /** Returns the points after `fromMs` (relative to T0). With undefined, returns all points, from storage if the nodes have exited. */
   timeline(fromMs: number | undefined): Promise<Result<Told>>;
-  /** Also of a run whose nodes are gone, where it was written down. */
+  /** Returns the report, from storage if the nodes have exited. */
   report(): Promise<Result<RunReport>>;
   log(node: string): Promise<Result<LogTail>>;
 }
 
 export interface FeedInit {
-  /** Null = nothing to watch now. */
+  /** Returns null if there is nothing to watch. */
   readonly source: () => FeedSource | null;
-  /** Why there is nothing to watch. */
+  /** Returns the reason why there is nothing to watch. */
   readonly waiting: () => string;
-  /** What was started last and is to be told of; null = nothing. */
+  /** Returns the most recently started process, or null if there is none to show. */
   readonly started: () => StartedView | null;
   readonly wallNowMs: () => number;
-  /** Calls back once after about `ms`; the answer cancels it. */
+  /** Calls `callback` once after about `ms`, and returns a function that cancels it. */
   readonly after: (ms: number, callback: () => void) => () => void;
 }
 
 export interface LiveFeed {
-  /** Gets everything from the beginning, and then what is new; returns how to stop. */
+  /** Sends the watcher all known data and then updates. Returns a function that unsubscribes. */
   watch(watcher: Watcher): () => void;
-  /** What was last known, for who asks instead of watching. */
+  /** The last known data, for clients that poll. */
   readonly known: Pick<KnownRun, 'swarmId' | 'timeline' | 'report'>;
-  /** Another swarm: everybody begins anew. */
+  /** Resets the feed for another swarm. */
   restart(): void;
-  /** Asks once more and tells everybody, before the node that serves this is gone. */
+  /** Polls and broadcasts one last time, before the node that serves the console exits. */
   finish(): Promise<void>;
   close(): void;
 }
 
 const ASK_MS = 1000;
-/** Windows of nodes are up to this late: the last points may still grow, and are sent again. */
+/** Windows can arrive this late, so the last points may still change and are sent again. */
 const LATE_MS = 5000;
-/** A node stays 0.4 to 1.3 s after the run is sealed (core/guards.ts): its report must be asked for in that time. */
+/** A node exits 0.4 to 1.3 s after the run is sealed (core/guards.ts), so the report must be fetched within that time. */
 const END_ASK_MS = 100;
-/** Of the looks towards the end, one in so many asks for everything: a second apart, as before. */
+/** Near the end, only every nth poll fetches the full state, which keeps that interval at one second. */
 const END_LOOKS_EACH = ASK_MS / END_ASK_MS;
-/** A look that takes longer is said to be one that nothing answers: pages would take the silence for a lost line. */
+/** After this time a poll is reported as unanswered, because pages would interpret silence as a lost connection. */
 const SLOW_MS = 3000;
-/** The node waits this long with its own end, not longer: an open page keeps nobody. */
+/** Maximum time that the last poll may delay the exit of the node. */
 const FINISH_MS_MAX = 2000;
-/** A far swarm that is gone, or seems to be after so many looks: each look knocks at all its seeds. */
+/** Poll interval for a remote swarm that has ended or failed too many polls. Each poll dials all of its seeds. */
 const RARE_ASK_MS = 10_000;
 const AWAY_LOOKS_MAX = 60;
 /**
- * A new coordinator is sent the windows of the whole run, which takes it a while: so many looks after its first answer
- * it is asked for all again.
+ * A new coordinator needs time to receive the windows of the whole run, so the full timeline is fetched again this many
+ * polls after its first response.
  */
 const WHOLE_AGAIN_LOOKS: ReadonlySet<number> = new Set([5, 15, 30]);
 
@@ -90,7 +90,7 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
   let asking: Promise<void> | null = null;
   let isClosed = false;
 
-  /** Until the next look; null = there is no reason for one. */
+  /** Returns the delay until the next poll, or null if polling should stop. */
   const pauseMs = (): number | null => {
     const isFar = source()?.isFar === true;
     const isOver = look.away() !== null && known.report !== null;
@@ -103,7 +103,7 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
     if (asking !== null || isClosed || pauseMs() === null) return;
     const news = begun.next();
     if (news !== null) audience.tellOperators(news);
-    const cancelSlow = after(SLOW_MS, () => look.sayAway('it takes its time to answer'));
+    const cancelSlow = after(SLOW_MS, () => look.sayAway('the swarm is slow to respond'));
     asking = look.ask().finally(() => {
       asking = null;
       cancelSlow();
@@ -126,7 +126,7 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
     },
     restart() {
       look.beginAnew();
-      // At once: until the new run answers, pages would go on with what they have of the one before.
+      // Notify pages immediately, or they would show the previous run until the new one responds.
       if (source() === null) look.sayAway(init.waiting());
     },
     async finish() {
@@ -151,16 +151,16 @@ export function createLiveFeed(init: FeedInit): LiveFeed {
 
 interface TimelineLook {
   ask(from: FeedSource): Promise<void>;
-  /** Nobody answers any more: what was written down at the end is asked for, until it is had. */
+  /** Fetches the stored timeline after the nodes have exited, until it succeeds once. */
   askWritten(from: FeedSource): Promise<void>;
   beginAnew(): void;
 }
 
-/** The run by the second, look after look: what is newer, and all again where it may have changed. */
+/** Polls the timeline incrementally, and fetches it in full when older points may have changed. */
 function createTimelineLook(to: { known: KnownRun; events: EventFeed; audience: Audience }): TimelineLook {
   const { known, events, audience } = to;
   let answeredBy: string | undefined;
-  /** Since another node answers than before. */
+  /** Number of polls since the responding node changed. */
   let looks = Number.POSITIVE_INFINITY;
   let hasWritten = false;
   return {
@@ -170,7 +170,7 @@ function createTimelineLook(to: { known: KnownRun; events: EventFeed; audience: 
       looks = Number.POSITIVE_INFINITY;
     },
     async askWritten(from) {
-      // Of a swarm far away nothing is written here.
+      // A remote swarm has no stored timeline on this machine.
       if (hasWritten || (from.isFar && known.timeline !== null)) return;
       const written = await from.timeline(undefined);
       if (!written.ok) return;
@@ -188,7 +188,7 @@ function createTimelineLook(to: { known: KnownRun; events: EventFeed; audience: 
       if (!answer.ok) return;
       if (answeredBy !== undefined && answer.value.node !== answeredBy) looks = 0;
       answeredBy = answer.value.node;
-      // A coarser step changes all points.
+      // A change of the step size invalidates all points.
       const isOther = before !== undefined && answer.value.timeline.stepMs !== before.stepMs;
       const told = asked !== undefined && isOther ? await from.timeline(undefined) : answer;
       if (!told.ok) return;
@@ -201,10 +201,10 @@ function createTimelineLook(to: { known: KnownRun; events: EventFeed; audience: 
   };
 }
 
-/** Another run is watched since it was asked: what it says is nobody's business any more. */
+/** Thrown when a response arrives after the feed has switched to another run. */
 class Outdated extends Error {}
 
-/** The same source, whose answers count only while `isCurrent` holds when they come. */
+/** Wraps a source so that a response throws unless `isCurrent` still holds when it arrives. */
 function whileCurrent(from: FeedSource, isCurrent: () => boolean): FeedSource {
   const held = async <T>(answer: Promise<T>): Promise<T> => {
     const value = await answer;
@@ -222,19 +222,19 @@ function whileCurrent(from: FeedSource, isCurrent: () => boolean): FeedSource {
   };
 }
 
-/** One look at the swarm after the other: what is asked, what is kept of the answers, and who is told. */
+/** Creates the poller, which queries the swarm, caches the responses and broadcasts them. */
 function createLook({ source, waiting, started, wallNowMs }: FeedInit, known: KnownRun) {
   let watched: string | null = null;
-  /** Why the swarm is away; null = it answered last time. */
+  /** The reason why the swarm is unreachable, or null if the last poll succeeded. */
   let away: string | null = null;
   let awayLooks = 0;
   let endLooks = 0;
-  /** Counts the runs that were watched. */
+  /** Incremented whenever the watched run changes. */
   let round = 0;
   const events = createEventFeed();
   const awayMessage = (why: string): LiveMessage => {
     const message = known.awayMessage(why, started()?.isRunning === true);
-    // That nobody answers yet is how a swarm forms.
+    // A swarm that is still forming is expected not to respond.
     return message.isForming ? { ...message, message: waiting() } : message;
   };
   const audience = createAudience(known, events, () => (away === null ? null : awayMessage(away)));
@@ -268,11 +268,11 @@ function createLook({ source, waiting, started, wallNowMs }: FeedInit, known: Kn
   const askAll = async (from: FeedSource): Promise<void> => {
     const status = await from.status();
     if (!status.ok) {
-      // Nodes leave soon after the end: what their run came to may be told only now.
-      // Where one of them judged alone, the seconds are another's too once the swarm's report is there.
+      // Nodes exit soon after the end, so the report may only be available now. If it replaces the local report of a
+      // single node, the timeline must be reloaded too.
       if (known.isWanting() && (await askReport(from))) seconds.beginAnew();
       if (known.report !== null) await seconds.askWritten(from);
-      return sayAway(status.problems[0]?.message ?? 'the swarm does not answer');
+      return sayAway(status.problems[0]?.message ?? 'the swarm does not respond');
     }
     away = null;
     awayLooks = 0;
@@ -290,7 +290,7 @@ function createLook({ source, waiting, started, wallNowMs }: FeedInit, known: Kn
 
   const isNearEnd = (): boolean => away === null && known.report === null && known.isEnding();
 
-  /** What is known of one run is told to nobody once there is another. */
+  /** Discards the cached data if the source has switched to another run. */
   const turnToNewest = (): void => {
     const now = source();
     if (now !== null && watched !== null && watched !== now.id) beginAnew();
@@ -305,7 +305,7 @@ function createLook({ source, waiting, started, wallNowMs }: FeedInit, known: Kn
     const from = whileCurrent(now, () => round === asked);
     endLooks = isNearEnd() && !isLast ? endLooks + 1 : 0;
     if (endLooks % END_LOOKS_EACH === 0) return askAll(from);
-    // The last figures go with it: after that there may be nobody to ask.
+    // Fetch the final state along with the report, because the nodes may exit right afterwards.
     if (await askReport(from)) await askAll(from);
   };
 

@@ -1,6 +1,6 @@
-// The API's description for scripts and their tools (OpenAPI 3.1), made from the very table that the routes are made
-// of. Requests are described as they are checked; answers are left open, because version 1 may still add fields to
-// them. `info.version` is the version of the API, not of the program.
+// Generates the OpenAPI 3.1 document from the route table. Request schemas are strict, as they are validated; response
+// schemas allow additional fields, which version 1 may still add. `info.version` is the API version, not the program
+// version.
 
 import { z } from 'zod';
 import { responseSchemas } from '../../../node/report/schemas/builders.ts';
@@ -17,13 +17,13 @@ import { requestSchemas } from '../schemas/request.ts';
 import type { RouteRow } from './route.ts';
 import { COOKIE } from './visitor.ts';
 
-const DESCRIPTION = `What the console's page uses, for scripts. docs/console-api.md has examples.
+const DESCRIPTION = `The API behind the console page, also available to scripts. See docs/console-api.md for examples.
 
-Scripts send a token (quilt-swarm console --token, --operator-token) as Authorization: Bearer. Browsers have a session in a cookie, and what they change must come from the page's own origin.
+Scripts authenticate with a token (quilt-swarm console --token or --operator-token) in the header Authorization: Bearer. Browsers use a session cookie, and their modifying requests must come from the page's own origin.
 
-The live socket, /api/v1/live (WebSocket), sends LiveMessage as JSON text: the state once a second, what is new in the run by the second, and the report at its end. It takes no messages.
+The WebSocket /api/v1/live sends LiveMessage as JSON text: the state once per second, timeline updates, and the report at the end of the run. It accepts no messages.
 
-Version 1 only grows: routes, fields of answers, codes of problems and fields that requests may leave out are added. Clients pass over what they do not know. What is removed, or means something else, is version 2.`;
+Version 1 allows only additions: routes, response fields, error codes and optional request fields. Clients must ignore anything that they do not know. Removals and changes of meaning require version 2.`;
 
 const uri = (id: string): string => `#/components/schemas/${id}`;
 
@@ -43,11 +43,11 @@ function componentsOf(registry: typeof responseSchemas, io: 'input' | 'output'):
 
 const referTo = (schema: z.ZodType): Json => {
   const id = responseSchemas.get(schema)?.id ?? requestSchemas.get(schema)?.id;
-  if (id === undefined) throw new Error('a schema of the API has no name: named() or request() gives one');
+  if (id === undefined) throw new Error('an API schema has no name: register it with named() or namedRequest()');
   return { $ref: uri(id) };
 };
 
-/** Fields of a path or query, each a parameter. */
+/** Converts the fields of a path or query schema to OpenAPI parameters. */
 function parametersOf(schema: z.ZodType | undefined, place: 'path' | 'query'): Json[] {
   if (schema === undefined) return [];
   const { properties = {}, required = [] } = z.toJSONSchema(schema, {
@@ -60,7 +60,7 @@ function parametersOf(schema: z.ZodType | undefined, place: 'path' | 'query'): J
   });
 }
 
-/** What any request of this row can be refused with. */
+/** Returns all error statuses that a route can return. */
 export function refusedWith({ role, params, query, body, refused = [], perMinuteMax }: RouteRow): RefusedStatus[] {
   const hasInput = [params, query, body].some((schema) => schema !== undefined);
   const all: RefusedStatus[] = [
@@ -76,9 +76,9 @@ export function refusedWith({ role, params, query, body, refused = [], perMinute
 }
 
 const RIGHTS = {
-  anybody: 'Needs no session.',
-  reader: 'Needs a session or token; one that only reads will do.',
-  operator: "Needs an operator's session or token.",
+  anybody: 'Requires no authentication.',
+  reader: 'Requires a session or token, which may be read-only.',
+  operator: 'Requires an operator session or token.',
 } as const;
 
 function operationOf(row: RouteRow): Json {
@@ -99,7 +99,7 @@ function operationOf(row: RouteRow): Json {
   };
 }
 
-/** get /api/v1/runs/{id}/summary -> getRunsIdSummary, for generated clients. */
+/** Derives the operation ID for generated clients: get /api/v1/runs/{id}/summary becomes getRunsIdSummary. */
 const operationId = (method: string, path: string): string =>
   method +
   path
@@ -123,7 +123,7 @@ export function describeApi(rows: readonly RouteRow[], programVersion: string): 
       license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
       'x-program-version': programVersion,
     },
-    servers: [{ url: '/', description: 'the console that answers this' }],
+    servers: [{ url: '/', description: 'the console that serves this document' }],
     security: [{ token: [] }, { session: [] }],
     paths,
     components: {
@@ -135,7 +135,7 @@ export function describeApi(rows: readonly RouteRow[], programVersion: string): 
     },
     'x-websocket': {
       '/api/v1/live': {
-        description: 'LiveMessage as JSON text; a cookie needs the own Origin, a token does not',
+        description: "LiveMessage as JSON text; cookie authentication requires the console's own Origin, a token does not",
         security: ['token', 'session'],
         sends: referTo(liveMessage),
         takes: null,

@@ -47,7 +47,7 @@ export const reportRoutes: readonly RouteRow[] = [
   route({
     ...DOWNLOAD,
     path: '/api/v1/runs/{id}/report.html',
-    summary: 'downloads the HTML report of a finished run in the folder of the console',
+    summary: "downloads the HTML report of a finished run in the console's folder",
     params: runId,
     handle: ({ params: { id }, reply }, context) =>
       inFolder(context, (catapult) => {

@@ -1,7 +1,6 @@
-// A row of the API's table: method, path, who may, what goes in, what comes out, and what does it. From the same row
-// come the route (register below), the check of every request, and the description (openapi.ts), so none of them can
-// differ from the others. A request that its schema does not allow is refused with the field at fault and what is
-// allowed there.
+// Defines an API route: method, path, required role, request and response schemas, and handler. Registration, request
+// validation and the OpenAPI document (openapi.ts) all use this one definition. An invalid request is rejected with the
+// offending field and the allowed values.
 
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { z } from 'zod';
@@ -16,11 +15,11 @@ import { BAD_REQUEST, refuse } from './refusal.ts';
 import type { Role, Sessions } from './sessions.ts';
 import type { Guards, Visitor } from './visitor.ts';
 
-/** What handlers work with. */
+/** The dependencies of route handlers. */
 export interface ApiContext {
   readonly version: string;
   readonly sessions: Sessions;
-  /** Cookies are for TLS only. */
+  /** Whether the server uses TLS, so that cookies are marked Secure. */
   readonly isSecure: boolean;
   readonly mode: () => SessionView['mode'];
   readonly swarmId: () => string | null;
@@ -28,15 +27,15 @@ export interface ApiContext {
   readonly order: (request: OrderRequest) => Promise<Result<Done>>;
   readonly wallNowMs: () => number;
   readonly source: () => FeedSource | null;
-  /** Null where a ticket or a run is watched: nothing is started from there. */
+  /** Null if the console is attached to a ticket or a run, where nothing can be started. */
   readonly catapult: Catapult | null;
-  /** Another run is watched from now on. */
+  /** Called when the console switches to another run. */
   readonly onStarted: () => void;
-  /** What is watched, as commands name it; empty = the newest run. */
+  /** Returns the command-line arguments that identify the watched run. Empty for the newest run. */
   readonly watchedWords: () => readonly string[];
-  /** How somebody whose link was used up gets the next one, in words. */
+  /** A hint that explains how to get a new login link. */
   readonly nextLink: string;
-  /** The API's description. */
+  /** Returns the OpenAPI document. */
   readonly description: () => object;
 }
 
@@ -48,25 +47,25 @@ export interface Asked<P extends Input, Q extends Input, B extends Input> {
   readonly query: Parsed<Q>;
   readonly body: Parsed<B>;
   readonly visitor: Visitor;
-  /** The name under which this server was asked. */
+  /** The Host header of the request. */
   readonly host: string;
-  /** For cookies; the answer is what the handler returns. */
+  /** For cookies and headers. The response body is the handler's return value. */
   readonly reply: FastifyReply;
 }
 
 interface Described {
   readonly method: 'get' | 'post' | 'put' | 'delete';
-  /** With {name} for what varies. */
+  /** Path parameters are written as {name}. */
   readonly path: `/api/v1/${string}`;
   readonly role: Role | 'anybody';
   readonly summary: string;
-  /** Beyond those that follow from the role and from what goes in. */
+  /** Error statuses in addition to those implied by the role and the request schemas. */
   readonly refused?: readonly RefusedStatus[];
-  /** How often one address may ask. */
+  /** Rate limit per client address. */
   readonly perMinuteMax?: number;
-  /** Of what goes in; default: that of the server. */
+  /** Maximum size of the request body. Defaults to the server's limit. */
   readonly bodyBytesMax?: number;
-  /** Default: JSON. */
+  /** Media type of the response. Defaults to JSON. */
   readonly media?: 'text/plain' | 'text/html';
 }
 
@@ -111,7 +110,7 @@ export function route<
       const parts = [read('path', params, raw.params), read('query', query, raw.query), read('body', body, raw.body ?? {})] as const;
       const problems = parts.flatMap((part) => (part.ok ? [] : part.problems));
       if (problems.length > 0) {
-        const hint = `${init.method.toUpperCase()} ${init.path} in /api/v1/openapi.json says what is allowed`;
+        const hint = `see ${init.method.toUpperCase()} ${init.path} in /api/v1/openapi.json for the allowed values`;
         return { ok: false, problems: problems.map((problem) => ({ hint, ...problem })) };
       }
       const [givenParams, givenQuery, givenBody] = parts.map((part) => (part.ok ? part.value : undefined));
@@ -121,7 +120,7 @@ export function route<
   };
 }
 
-/** `where`: the part of the request, and first word of the field's path. */
+/** Validates one part of a request. `where` names the part and prefixes the field paths in problems. */
 function read(where: string, schema: z.ZodType | undefined, value: unknown): Result<unknown> {
   if (schema === undefined) return { ok: true, value: undefined };
   const parsed = schema.safeParse(value);
@@ -135,13 +134,13 @@ function read(where: string, schema: z.ZodType | undefined, value: unknown): Res
   return { ok: false, problems };
 }
 
-/** Makes the routes of a table. */
+/** Registers the routes with Fastify. */
 export function register(app: FastifyInstance, rows: readonly RouteRow[], context: ApiContext, guards: Guards): void {
   for (const row of rows) {
     app.route({
       method: row.method.toUpperCase(),
       url: row.path.replaceAll(/\{(\w+)\}/g, ':$1'),
-      // Before the body is read: who may not is told nothing of what would be allowed.
+      // Authorize before the body is read, so that validation errors reveal nothing to unauthorized clients.
       onRequest: row.role === 'anybody' ? [] : [guards[row.role]],
       ...(row.bodyBytesMax === undefined ? {} : { bodyLimit: row.bodyBytesMax }),
       ...(row.perMinuteMax === undefined ? {} : { config: { rateLimit: { max: row.perMinuteMax, timeWindow: 60_000 } } }),

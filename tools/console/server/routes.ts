@@ -1,6 +1,5 @@
-// The API's table: every route that the console answers below /api/v1, one row each, with the schemas of what goes in
-// and comes out. Who adds a route adds a row, here or in a file of rows beside this one that is put into API below;
-// registering, checking and describing it follow.
+// The table of all routes under /api/v1. To add a route, define it here or in a neighboring routes file that `API`
+// includes; it is then registered, validated and documented automatically.
 
 import { z } from 'zod';
 import { fail, ok } from '../../../node/base/errors.ts';
@@ -25,7 +24,7 @@ const LOGINS_PER_MINUTE = 10;
 
 const NO_RUN = fail({
   code: 'QUILT_NO_RUN',
-  message: 'nothing runs here now',
+  message: 'no run is in progress',
   hint: 'start a scenario, or open the console with a ticket',
 });
 
@@ -36,13 +35,13 @@ const sessionRoutes: readonly RouteRow[] = [
     role: 'anybody',
     refused: [401],
     perMinuteMax: LOGINS_PER_MINUTE,
-    summary: 'a code from the terminal becomes a session cookie, for browsers',
+    summary: 'exchanges a login code from the terminal for a session cookie',
     body: loginRequest,
     answers: isDone,
     handle({ body: { code }, reply }, { sessions, isSecure, nextLink }) {
       const token = sessions.login(code);
       if (token === null) {
-        return fail({ code: 'QUILT_CONSOLE_CODE', message: 'this link was used already, or is too old', hint: nextLink });
+        return fail({ code: 'QUILT_CONSOLE_CODE', message: 'this link has expired or was already used', hint: nextLink });
       }
       reply.setCookie(COOKIE, token, { path: '/', httpOnly: true, sameSite: 'strict', secure: isSecure });
       return ok({ ok: true });
@@ -52,7 +51,7 @@ const sessionRoutes: readonly RouteRow[] = [
     method: 'post',
     path: '/api/v1/logout',
     role: 'reader',
-    summary: 'ends the session, or the token, that asks',
+    summary: 'ends the current session or revokes the current token',
     body: nothing,
     answers: isDone,
     handle({ visitor: { by, secret = '' }, reply }, { sessions }) {
@@ -66,7 +65,7 @@ const sessionRoutes: readonly RouteRow[] = [
     method: 'get',
     path: '/api/v1/session',
     role: 'reader',
-    summary: 'who looks at what, and may do what',
+    summary: 'returns the current session and its permissions',
     answers: sessionView,
     handle({ visitor }, { version, mode, swarmId, canSteer }) {
       const isOperator = visitor.role === 'operator';
@@ -86,10 +85,10 @@ const sessionRoutes: readonly RouteRow[] = [
     method: 'post',
     path: '/api/v1/share',
     role: 'operator',
-    summary: 'makes a link that only reads',
+    summary: 'creates a read-only link',
     body: nothing,
     answers: shareView,
-    // It leads to where the asking browser is: Host was checked before.
+    // The link uses the host name from the request, which has already been validated.
     handle: ({ host }, { sessions, isSecure, watchedWords }) =>
       ok({
         link: `${isSecure ? 'https' : 'http'}://${host}/login#${sessions.code('reader')}`,
@@ -100,7 +99,7 @@ const sessionRoutes: readonly RouteRow[] = [
     method: 'get',
     path: '/api/v1/openapi.json',
     role: 'reader',
-    summary: 'this description',
+    summary: 'returns the OpenAPI document',
     answers: named('OpenApi', 'An OpenAPI 3.1 document.', z.record(z.string(), z.unknown())),
     handle: (_asked, { description }) => ok(description() as Record<string, unknown>),
   }),
@@ -112,7 +111,7 @@ const swarmRoutes: readonly RouteRow[] = [
     path: '/api/v1/status',
     role: 'reader',
     refused: [409],
-    summary: 'the state of the swarm now',
+    summary: 'returns the current state of the swarm',
     answers: stateView,
     async handle(_asked, { source, wallNowMs }) {
       const from = source();
@@ -126,8 +125,10 @@ const swarmRoutes: readonly RouteRow[] = [
     path: '/api/v1/timeline',
     role: 'reader',
     refused: [409],
-    summary: 'the run by the second',
-    query: z.strictObject({ fromMs: z.coerce.number().int().optional().describe('only points later than this, milliseconds from T0') }),
+    summary: 'returns the timeline of the watched run',
+    query: z.strictObject({
+      fromMs: z.coerce.number().int().optional().describe('Return only points after this time, in milliseconds from T0.'),
+    }),
     answers: runBySecond,
     async handle({ query: { fromMs } }, { source }) {
       const told = await source()?.timeline(fromMs);
@@ -140,7 +141,7 @@ const swarmRoutes: readonly RouteRow[] = [
     path: '/api/v1/report',
     role: 'reader',
     refused: [409],
-    summary: 'the report of a run that is over',
+    summary: 'returns the report of the watched run after it has finished',
     answers: report,
     handle: async (_asked, { source }) => (await source()?.report()) ?? NO_RUN,
   }),
@@ -149,8 +150,8 @@ const swarmRoutes: readonly RouteRow[] = [
     path: '/api/v1/nodes/{node}/log',
     role: 'reader',
     refused: [409],
-    summary: 'the last lines that a node logged',
-    params: z.strictObject({ node: z.string().min(1).max(200).describe('id of the node') }),
+    summary: 'returns the most recent log lines of a node',
+    params: z.strictObject({ node: z.string().min(1).max(200).describe('Node ID.') }),
     answers: logTail,
     handle: async ({ params: { node } }, { source }) => (await source()?.log(node)) ?? NO_RUN,
   }),
@@ -159,7 +160,7 @@ const swarmRoutes: readonly RouteRow[] = [
     path: '/api/v1/orders',
     role: 'operator',
     refused: [409],
-    summary: 'stop or scale the run, break or heal something',
+    summary: 'stops or scales the run, or injects or heals a fault',
     body: orderRequest,
     answers: done,
     handle: ({ body }, { order }) => order(body),
@@ -168,7 +169,7 @@ const swarmRoutes: readonly RouteRow[] = [
     method: 'get',
     path: '/api/v1/fault-types',
     role: 'reader',
-    summary: 'what can be broken',
+    summary: 'lists the fault types',
     answers: faultTypeList,
     handle: async () => ok([...(await loadFaultTypes()).values()].map(typeRowOf)),
   }),
@@ -176,7 +177,7 @@ const swarmRoutes: readonly RouteRow[] = [
     method: 'get',
     path: '/api/v1/schema',
     role: 'reader',
-    summary: 'JSON Schema of the scenario language, for editors',
+    summary: 'returns the JSON Schema of scenarios, for editors',
     answers: named('ScenarioSchema', 'A JSON Schema (2020-12).', z.record(z.string(), z.unknown())),
     handle: async () => ok(editorSchema([...(await loadEndpointTypes()).values()], await loadFaultTypes())),
   }),

@@ -1,5 +1,4 @@
-// From a node's status to what the page shows: names instead of ids, ages instead of moments, indexes that fit
-// together. Pure.
+// Converts a node's status to the live state that the page shows, with names instead of IDs and ages instead of timestamps.
 
 import type { StatusNode, StatusView } from '../../../node/runtime/node-status.ts';
 import type { LiveState, NodeRow, StateView } from '../protocol.ts';
@@ -7,7 +6,7 @@ import { createEventLog } from './event-log.ts';
 import { factorsOf } from './factors.ts';
 import { faultRowOf } from './fault-rows.ts';
 
-/** Three digits that mean something: a state has four such figures of each node, once a second. */
+/** Rounds to three significant digits to keep messages small: each has four such values per node, once per second. */
 const brief = (value: number | undefined): number | null => (value === undefined ? null : Number(value.toPrecision(3)));
 
 function rowOf({ node, name, role, load, voter, state, labels, cores, shards, health }: StatusNode, coordinator: string | null): NodeRow {
@@ -23,7 +22,7 @@ function rowOf({ node, name, role, load, voter, state, labels, cores, shards, he
     labels,
     cores,
     shards,
-    // Its last window was true when it was made: who is gone runs nothing any more.
+    // A node that was lost or has left runs no endpoints, whatever its last window reported.
     active: isGone ? 0 : (health?.active ?? null),
     started: health?.started ?? null,
     failed: health?.failed ?? null,
@@ -38,7 +37,7 @@ function rowOf({ node, name, role, load, voter, state, labels, cores, shards, he
   };
 }
 
-/** Of T0; before it is known, now: what happened is then told as so long ago. */
+/** Returns T0 in swarm time. Until T0 is set it returns the current time, so that event times are relative to now. */
 export const t0SwarmMsOf = ({ nowSwarmMs, sinceT0Ms }: StatusView): number => nowSwarmMs - (sinceT0Ms ?? 0);
 
 export function stateOf(status: StatusView, wallMs: number, isOneMachine: boolean): LiveState {
@@ -65,7 +64,7 @@ export function stateOf(status: StatusView, wallMs: number, isOneMachine: boolea
   };
 }
 
-/** With the newest events: for who asks once. */
+/** Returns the state with the most recent events, for clients that poll. */
 export function stateViewOf(status: StatusView, wallMs: number, isOneMachine: boolean): StateView {
   const log = createEventLog();
   log.take(status.node, status.notes);

@@ -1,5 +1,5 @@
-// A past run once more: with the words that it was started with, after a look at them and, on rented machines, at what
-// they cost now; or into Catapult's form, to be changed first.
+// The dialog that repeats a stored run. It shows the original command line and, for a launch, the current cost, and can
+// open the run in Catapult for editing.
 
 import { useEffect, useState } from 'preact/hooks';
 import type { AgainView } from '../../protocol.ts';
@@ -10,12 +10,12 @@ import { Trouble } from './parts.tsx';
 import { goTo } from './route.ts';
 import { shown } from './text.ts';
 
-/** Catapult with the form filled in as that run had it. */
+/** Opens Catapult with the form filled in from a stored run. */
 export const openFilled = (path: string, id: string): void => goTo('catapult', ...path.split('/'), 'again', id);
 
 interface AgainInit {
   readonly id: string;
-  /** Gets what the person saw as its cost; null = it costs nothing. */
+  /** Receives the cost that the user accepted, or null for a local run. */
   readonly onStart: (agreedUsd: number | null) => void;
   readonly onClose: () => void;
 }
@@ -24,13 +24,13 @@ export function Again({ id, onStart, onClose }: AgainInit) {
   const [view, setView] = useState<AgainView | null>(null);
   const [error, setError] = useState<unknown>(null);
   useEffect(() => void api.again(id).then(setView, setError), [id]);
-  // Of a scenario of another folder there is no form here.
+  // The form cannot open a scenario from another folder.
   const isOfHere = view?.problems.every(({ code }) => code !== 'QUILT_CONSOLE_PATH') === true;
   return (
     <Ask
-      title="Run it again?"
+      title="Repeat this run?"
       yes={view?.cost == null ? 'Start the run' : 'Launch'}
-      no="Not now"
+      no="Cancel"
       tone="primary"
       command={view === null ? null : `${view.command}${view.cost === null ? '' : ' --yes'}`}
       isPossible={view !== null && view.problems.length === 0}
@@ -46,7 +46,9 @@ export function Again({ id, onStart, onClose }: AgainInit) {
       }
     >
       <p class="dim">{shown(id)}</p>
-      {view?.isChanged === true && <p class="notice warn">{shown(view.request.path)} is not what it was then: it runs as it is now.</p>}
+      {view?.isChanged === true && (
+        <p class="notice warn">{shown(view.request.path)} has changed since that run. The current version will be used.</p>
+      )}
       {view?.cost != null && <CostTable cost={view.cost} />}
       {view !== null && <Refusals problems={view.problems} />}
       {error !== null && <Trouble error={error} />}

@@ -1,6 +1,5 @@
-// What a screen reader says by itself: another phase, the end with its verdict, and new events that are warnings or
-// errors. Nothing that changes by the second: figures are read by who wants them. What comes thick is said together,
-// some seconds apart, so that speech is not cut off by speech.
+// A live region for screen readers. It announces phase changes, the verdict, and new warnings and errors, but no values
+// that change every second. Announcements are batched a few seconds apart, so that they do not interrupt each other.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { outcomeOf } from '../../../../node/report/view/outcome.ts';
@@ -12,7 +11,7 @@ const APART_MS = 4000;
 const SAID_MAX = 3;
 const WORDS_MAX = 160;
 
-/** Sentences of what waits, the rest as a number. */
+/** Joins the first pending announcements and counts the rest. */
 export function sentenceOf(waiting: readonly string[]): string {
   const said = waiting.slice(0, SAID_MAX).map((text) => shown(cut(text, WORDS_MAX) ?? text));
   const more = waiting.length - said.length;
@@ -45,17 +44,17 @@ export function Announcer() {
     };
     const old = known.current;
     known.current = now;
-    // What was there when the page was opened is read, not heard.
+    // Do not announce the state that existed when the page was opened.
     if (old === null || old.runId !== runId) return;
     if (old.phase !== now.phase) waiting.current.push(`The run is ${now.phase}`);
-    // The first events that are known were there before, too.
+    // The first events received predate the page, too.
     const isNews = old.newestMs !== -Infinity;
     for (const { atMs, level, text } of events) if (isNews && atMs > old.newestMs && level !== 'info') waiting.current.push(text);
     if (now.outcome !== '' && old.outcome === '') waiting.current.push(`The run has ended, verdict ${now.outcome}`);
     speak();
   }, [live, events, report]);
   return (
-    <p class="hidden announcer" role="status" aria-label="News of the run">
+    <p class="hidden announcer" role="status" aria-label="Run updates">
       {said === '' ? null : said}
     </p>
   );

@@ -1,5 +1,5 @@
-// What the page asks of its server, one function each; the only home of fetch. An answer that is not 2xx is an
-// ApiProblem with the server's own sentence and what to do next.
+// The page's API client, and the only file that may call fetch. A non-2xx response throws an ApiError with the server's
+// message and hint.
 
 import type { Summary } from '../../../../node/report/summary-types.ts';
 import type {
@@ -30,7 +30,7 @@ export class ApiProblem extends Error {
   readonly status: number;
   readonly hint: string;
   readonly code: string;
-  /** Dotted path of the field at fault; empty = none. */
+  /** Dotted path of the invalid field, or empty. */
   readonly key: string;
   constructor(status: number, message: string, hint: string, code = '', key = '') {
     super(message);
@@ -45,12 +45,12 @@ async function ask(method: 'GET' | 'POST' | 'PUT', path: string, body?: unknown)
   const headers: Record<string, string> = body === undefined ? {} : { 'content-type': 'application/json' };
   const content = body === undefined ? null : JSON.stringify(body);
   const answer = await fetch(`/api/v1/${path}`, { method, headers, body: content, credentials: 'same-origin' }).catch(() => {
-    throw new ApiProblem(0, 'the console does not answer', 'is `quilt-swarm console` still running?');
+    throw new ApiProblem(0, 'the console does not respond', 'is `quilt-swarm console` still running?');
   });
   if (answer.ok) return answer;
   const told = (await answer.json().catch(() => ({}))) as Readonly<Record<string, unknown>>;
   const textOf = (name: string): string => (typeof told[name] === 'string' ? told[name] : '');
-  const message = textOf('message') || `the console answered ${answer.status}`;
+  const message = textOf('message') || `the console responded with status ${answer.status}`;
   throw new ApiProblem(answer.status, message, textOf('hint'), textOf('code'), textOf('key'));
 }
 
@@ -61,16 +61,16 @@ export interface PlanQuestion {
   readonly text: string;
   readonly variables: Readonly<Record<string, string>>;
   readonly nodes: number;
-  /** Left out: on this computer. */
+  /** Omitted for a local run. */
   readonly machines?: MachinesRequest;
-  /** Left out: the load as the scenario has it. */
+  /** Omitted to keep the load of the scenario. */
   readonly total?: TotalRequest;
 }
 
-/** A scenario as its file has it. */
+/** A scenario as stored in its file. */
 export interface ReadScenario {
   readonly text: string;
-  /** Names this text to the console, which refuses to write over another, or to start it. */
+  /** The ETag of the text. The console refuses to overwrite or start a file with a different version. */
   readonly version: string | null;
 }
 const versionOf = (answer: Response): string | null => answer.headers.get('etag');
@@ -87,7 +87,7 @@ export const api = {
     const answer = await ask('GET', `scenario?path=${encodeURIComponent(path)}`);
     return { text: await answer.text(), version: versionOf(answer) };
   },
-  /** `version`: what is written over; null = whatever is there. */
+  /** `version` is the version to overwrite; null overwrites any version. */
   save: async (path: string, text: string, version: string | null): Promise<ReadScenario> => {
     const answer = await ask('PUT', 'scenario', { path, text, ...(version === null ? {} : { version }) });
     return { text, version: versionOf(answer) };

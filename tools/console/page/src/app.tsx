@@ -1,5 +1,5 @@
-// The frame of the page: name, tabs, the line to the console and the look; which tab is shown is in the address. A lost
-// line is told at once, above everything, and what was known stays.
+// The page layout: header, tabs, connection status and theme. The URL hash selects the tab. A lost connection is shown
+// in a banner above the last known data.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { Banner } from './banner.tsx';
@@ -24,7 +24,7 @@ function ThemeSwitch() {
   const [theme, setShown] = useState(themeNow());
   return (
     <label class="choice theme">
-      <span class="hidden">Look</span>
+      <span class="hidden">Theme</span>
       <select
         value={theme}
         onChange={(event) => {
@@ -43,7 +43,7 @@ function ThemeSwitch() {
   );
 }
 
-/** As the dot before it is coloured. */
+/** The CSS class that colors the status dot. */
 const standTone: Readonly<Record<Stand, Line['is']>> = {
   connecting: 'connecting',
   none: 'away',
@@ -62,32 +62,32 @@ export function App() {
   const hasCatapult = session !== null && (session.mode === 'catapult' || session.canStart);
   const tabs: Tab[] = [{ id: 'live', name: 'Scoreboard' }];
   if (hasCatapult) tabs.push({ id: 'catapult', name: 'Catapult' }, { id: 'runs', name: 'Runs' });
-  // Decided once: no run that somebody starts elsewhere takes a person's scenario away, or its own report.
+  // Choose the default tab once, so that a run started elsewhere does not take the user away from a scenario or report.
   const landing = useRef<ReturnType<typeof landingOf>>(null);
   landing.current ??= landingOf(model);
   const usual = hasCatapult && landing.current === 'catapult' ? 'catapult' : 'live';
   const chosen = tabs.find(({ id }) => id === first)?.id ?? usual;
   const title = titleOf(model);
-  // Who may see what is not known yet: another part than was asked for would only flash by.
+  // Until the session's permissions are known, showing a different tab than requested would only cause a flash.
   const isUnknown = session === null && first !== undefined && first !== 'live';
   useEffect(() => {
     document.title = title;
   }, [title]);
-  // Another tab begins at its top, wherever the button was that led there.
+  // Scroll to the top when the tab changes.
   useEffect(() => scrollTo(0, 0), [chosen]);
   useEffect(askSession, [live === null, live?.runId, line.is === 'lost']);
   return (
     <>
       <button type="button" class="skip" onClick={() => document.getElementById('page')?.focus()}>
-        Skip to the content
+        Skip to content
       </button>
       <header class="top">
         <h1>
           <span class="brand" aria-hidden="true" />
           quilt-swarm
         </h1>
-        <nav aria-label="Parts of the console">
-          <Tabs label="Parts of the console" tabs={tabs} chosen={chosen} onChoose={(id) => goTo(id)} />
+        <nav aria-label="Console sections">
+          <Tabs label="Console sections" tabs={tabs} chosen={chosen} onChoose={(id) => goTo(id)} />
         </nav>
         <span class={`line ${standTone[stand]}`} role="status">
           {standNames[stand]}

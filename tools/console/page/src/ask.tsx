@@ -1,5 +1,5 @@
-// Asked once more before what cannot be taken back or costs money: a dialog with the command that will be run. It is
-// there as long as it is rendered; Escape says no.
+// A modal dialog that confirms an irreversible or costly action and shows the equivalent command. It is open while it
+// is rendered; Escape cancels.
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
@@ -10,13 +10,13 @@ export interface AskInit {
   readonly yes: string;
   readonly no: string;
   readonly tone: 'danger solid' | 'primary';
-  /** As far as the page knows it; null = there is none to show. */
+  /** The equivalent command line, or null if there is none. */
   readonly command: string | null;
   readonly isPossible?: boolean;
   readonly onYes: () => void;
   readonly onClose: () => void;
   readonly children: ComponentChildren;
-  /** Further ways, beside yes and no. */
+  /** Additional buttons. */
   readonly more?: ComponentChildren;
 }
 
@@ -38,7 +38,7 @@ export function Ask({ title, yes, no, tone, command, isPossible = true, onYes, o
           class={tone}
           disabled={!isPossible}
           onClick={() => {
-            // Closed first: what had the focus before gets it back.
+            // Close first, so that the focus returns to the previous element.
             dialog.current?.close();
             onYes();
           }}

@@ -1,6 +1,5 @@
-// What stands above everything when nothing new comes although the run may go on: the line to the console is lost, or
-// the swarm does not answer. What was known stays below, and the moment of which it is true is said. A run that is over
-// is no reason for a banner: end-note.tsx tells of that.
+// The banner shown when the connection to the console is lost or the swarm is unreachable. The last known data stays
+// visible below it. A finished run gets no banner; see end-note.tsx.
 
 import { clockOf } from './end-note.tsx';
 import type { Model } from './model.ts';
@@ -12,23 +11,23 @@ function Lost({ retryMs }: { retryMs: number }) {
   return (
     <div class="banner bad" role="alert">
       <span>
-        The line to the console is lost. What is shown is the last that is known; it is tried again in{' '}
-        {/* Another with each try, and not to be said each time */}
+        The connection to the console was lost. Showing the last known data; retrying in{' '}
+        {/* Changes with each attempt, and must not be announced each time. */}
         <span aria-live="off">{Math.max(1, Math.round(retryMs / 1000))} s</span>.
       </span>
       <button type="button" onClick={retryNow}>
-        Try now
+        Retry now
       </button>
     </div>
   );
 }
 
 function Away({ message, heardWallMs }: { message: string; heardWallMs: number | null }) {
-  const since = heardWallMs === null ? '' : ` since ${clockOf(heardWallMs)}, and what is shown is what was known then`;
+  const since = heardWallMs === null ? '' : ` since ${clockOf(heardWallMs)}; showing the last known data`;
   return (
     <div class="banner warn" role="alert">
       <span>
-        The swarm does not answer{since}; it is asked again: <Text text={message} max={160} />
+        The swarm has not responded{since}. Retrying: <Text text={message} max={160} />
       </span>
     </div>
   );
@@ -37,7 +36,7 @@ function Away({ message, heardWallMs }: { message: string; heardWallMs: number |
 export function Banner(model: Model) {
   const { line, live, session } = model;
   if (line.is === 'lost') return isServedByNode(model) ? null : <Lost retryMs={line.retryMs} />;
-  // In Catapult before the first run nobody is away: there is nobody yet.
+  // Before the first run, Catapult has no swarm that could be unreachable.
   const hasRun = live !== null || session?.mode === 'watch';
   return line.is === 'away' && !line.isOver && hasRun ? <Away {...line} /> : null;
 }

@@ -1,5 +1,5 @@
-// What the swarm says by the second but for its charts: all that a running scoreboard shows below them, and what is
-// folded away below the report once the run is over. On one machine it leaves out who has which shard.
+// The sections of the live dashboard below the charts. After the run has ended, they appear in a collapsed section
+// below the report. Shard ownership is omitted for a run on one machine.
 
 import { useState } from 'preact/hooks';
 import type { EventRow, LiveState, NodeRow } from '../../protocol.ts';
@@ -36,13 +36,13 @@ export const Places = ({ live, events }: { live: LiveState; events: readonly Eve
   </>
 );
 
-/** The last that was seen of a run that is over; drawn when somebody opens it. */
+/** The last live state of a finished run, rendered only when expanded. */
 export function LastSeen(props: { live: LiveState; events: readonly EventRow[]; onLog: (node: NodeRow) => void }) {
   const { live, events, onLog } = props;
   const [isOpen, setOpen] = useState(false);
   return (
     <details class="last-seen" onToggle={(event) => setOpen(event.currentTarget.open)}>
-      <summary>The board as it was last seen, at {formatClock(live.sinceT0Ms ?? live.board.elapsedMs)} of the run</summary>
+      <summary>Last live view, at {formatClock(live.sinceT0Ms ?? live.board.elapsedMs)} into the run</summary>
       {isOpen && (
         <>
           <Overview live={live} isOver />

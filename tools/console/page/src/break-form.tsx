@@ -1,6 +1,5 @@
-// The question before a fault that the scenario does not have: its type, options, length and hosts, in the words of
-// `quilt-swarm break`, whose line is shown while one types. The console judges them; what was typed is there again when
-// it has refused them.
+// The dialog that injects an ad hoc fault. It takes the arguments of `quilt-swarm break` and shows the command line as
+// the user types. The server validates the input, which is kept if it is rejected.
 
 import { useEffect, useState } from 'preact/hooks';
 import { words } from '../../../../node/base/shell-words.ts';
@@ -15,7 +14,7 @@ type Typed = typeof FIRST;
 
 const given = (text: string): string | undefined => text.trim() || undefined;
 
-/** Null when the labels cannot be read: without them, hosts would be hit that were not meant. */
+/** Returns null if the labels are malformed, because ignoring them would affect unintended hosts. */
 function wishOf(typed: Typed, { type, isMoment, isPlaced }: FaultTypeRow): BreakWish | null {
   const what = { fault: type, options: given(typed.options), for: isMoment ? undefined : given(typed.for) };
   if (isPlaced) return what;
@@ -76,9 +75,9 @@ function BreakForm({ typed, onTyped, onBreak, onClose }: BreakFormInit) {
       ));
   return (
     <Ask
-      title="Break something now?"
-      yes="Break it"
-      no="Leave it"
+      title="Inject a fault now?"
+      yes="Inject"
+      no="Cancel"
       tone="danger solid"
       command={wish && words(...breakWords(wish))}
       isPossible={wish !== null}
@@ -92,8 +91,8 @@ function BreakForm({ typed, onTyped, onBreak, onClose }: BreakFormInit) {
             value={typed.type}
             onChange={({ currentTarget: { value } }) => onTyped({ ...typed, type: value, options: typeOf(value)?.example ?? '' })}
           >
-            <option value="">choose one</option>
-            <optgroup label="Callers and the swarm">{options(false)}</optgroup>
+            <option value="">select a type</option>
+            <optgroup label="Endpoints and the swarm">{options(false)}</optgroup>
             <optgroup label="Hosts with a scout">{options(true)}</optgroup>
           </select>
         </label>
@@ -101,17 +100,17 @@ function BreakForm({ typed, onTyped, onBreak, onClose }: BreakFormInit) {
           <>
             <span class="wide-field">{chosen.summary}</span>
             <div class="wide-field">{field('options', 'Options, as in a scenario')}</div>
-            {!chosen.isMoment && field('for', 'For')}
-            {!chosen.isPlaced && field('where', 'Hosts with the labels', 'e.g. role=media')}
-            {!chosen.isPlaced && field('pick', 'How many of them', 'one, all, 2, 50%')}
+            {!chosen.isMoment && field('for', 'Duration')}
+            {!chosen.isPlaced && field('where', 'Host labels', 'e.g. role=media')}
+            {!chosen.isPlaced && field('pick', 'Number of hosts', 'one, all, 2, 50%')}
           </>
         )}
       </div>
       {chosen !== undefined && wish === null && <p class="bad">Write labels as role=media, zone=b</p>}
       {error !== null && <Trouble error={error} />}
       <p class="dim">
-        The steady state is not asked.{' '}
-        {chosen?.isMoment ? 'It happens once, and cannot be taken back.' : 'It heals by itself when its time is over.'}
+        The steady state is not checked first.{' '}
+        {chosen?.isMoment ? 'This fault is instantaneous and cannot be undone.' : 'The fault heals automatically after its duration.'}
       </p>
     </Ask>
   );

@@ -1,5 +1,4 @@
-// The run by vendor and by region: what the nodes with the same label carry, what failed there, how busy they are, and
-// the latencies that were measured from there.
+// Tables of the run by provider and by region: load, failures, CPU usage and latency of the nodes with each label value.
 
 import type { LiveState } from '../../protocol.ts';
 import { type LabelSum, sumsByLabel } from './node-rows.ts';
@@ -7,12 +6,12 @@ import { Card, Text } from './parts.tsx';
 import { formatCount, formatMs, formatShare, shown } from './text.ts';
 
 const labels = [
-  ['vendor', 'Vendor'],
+  ['vendor', 'Provider'],
   ['region', 'Region'],
 ] as const;
-/** More do not fit beside one another; the report has all. */
+/** Maximum number of latency columns that fit. The report has all of them. */
 const LATENCIES_MAX = 2;
-/** What nodes without the label are called in latencies (node/report/places.ts). */
+/** The label value that latencies use for nodes without the label (node/report/locations.ts). */
 const NO_LABEL = 'none';
 
 const counts: ReadonlyArray<readonly [name: string, of: (sum: LabelSum) => string, tone: (sum: LabelSum) => string]> = [
@@ -30,7 +29,7 @@ export function Breakdown({ live: { nodes, latencyByPlace } }: { live: LiveState
   const tables = labels.map(([label, name]) => ({ label, name, sums: sumsByLabel(nodes, label) })).filter(({ sums }) => sums.length > 0);
   if (tables.length === 0) return null;
   return (
-    <Card title="By place">
+    <Card title="By location">
       <div class="places">
         {tables.map(({ label, name, sums }) => (
           <PlaceTable key={label} name={name} sums={sums} latencies={latencyByPlace.filter((latency) => latency.label === label)} />
@@ -66,7 +65,7 @@ function PlaceTable(props: { name: string; sums: readonly LabelSum[]; latencies:
         <tbody>
           {sums.map((sum) => (
             <tr key={sum.value}>
-              <th scope="row">{sum.value === '' ? <span class="dim">without</span> : <Text text={sum.value} max={28} />}</th>
+              <th scope="row">{sum.value === '' ? <span class="dim">none</span> : <Text text={sum.value} max={28} />}</th>
               {counts.map(([count, of, tone]) => (
                 <td class={`number ${tone(sum)}`} key={count}>
                   {of(sum)}

@@ -1,21 +1,21 @@
-// The page's only home of the browser's clock, timers and animation frames; everything else is told the time or is
-// called back. What is due in a frame is done once in it, however often it is asked for.
+// The only file of the page that may use the browser's clock, timers and animation frames, so that the rest can be
+// tested without a browser.
 
 export const nowMs = (): number => performance.now();
 
-/** Calls back once; the answer cancels it. */
+/** Calls `callback` once, and returns a function that cancels it. */
 export function after(ms: number, callback: () => void): () => void {
   const timer = setTimeout(callback, ms);
   return () => clearTimeout(timer);
 }
 
-/** Calls back again and again; the answer ends it. */
+/** Calls `callback` repeatedly, and returns a function that stops it. */
 export function every(ms: number, callback: () => void): () => void {
   const timer = setInterval(callback, ms);
   return () => clearInterval(timer);
 }
 
-/** A function that asks for `draw` in the next frame, at most once a frame. */
+/** Returns a scheduler that calls `draw` in the next animation frame, at most once per frame. */
 export function inNextFrame(draw: () => void): { ask(): void; cancel(): void } {
   let frame = 0;
   return {

@@ -1,6 +1,6 @@
-// Catapult: choose a scenario or make one, change it, see what would run, and start it. The plan follows the text by
-// half a second; a start saves the text first, because a run reads the file. Where somebody else wrote that meanwhile,
-// nothing is written over or started until it was decided what counts.
+// The Catapult tab: select, create or edit a scenario, preview its plan and start it. The plan is updated half a second
+// after the last edit. Starting saves the text first, because the run reads the file. If the file has changed on disk,
+// the user must choose which version to keep.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { AgainView, MachinesRequest, PlanView, ProblemView, ScenarioRow, StartRequest, TotalRequest } from '../../protocol.ts';
@@ -29,7 +29,7 @@ import { Values } from './values-form.tsx';
 import { WhyNotStarted } from './why-not-started.tsx';
 
 const PLAN_AFTER_MS = 500;
-/** In the address, where else a scenario's path is. */
+/** The URL segment, in place of a scenario path, that opens the form for a new scenario. */
 const NEW = 'new';
 
 export function Catapult({ path }: { path: readonly string[] }) {
@@ -39,7 +39,7 @@ export function Catapult({ path }: { path: readonly string[] }) {
   const [error, setError] = useState<unknown>(null);
   const load = (): void => void api.scenarios().then(setScenarios, setError);
   useEffect(load, []);
-  /** Made just now, and nothing to read about it: the next press runs it. */
+  /** A scenario that was just created without notes. Its start button gets the focus. */
   const [made, setMade] = useState<string | null>(null);
   const { taken, isBusy, take, show, forget } = useTaken((all) => {
     load();
@@ -52,13 +52,13 @@ export function Catapult({ path }: { path: readonly string[] }) {
   const isEmpty = scenarios?.length === 0 && wanted === null;
   const isNew = canAdd && (path[0] === NEW || isEmpty);
   const chosen = isNew ? null : (wanted ?? scenarios?.[0]?.path ?? null);
-  // What was said of one scenario is nothing to say over another, nor of what needs no word.
+  // Hide the import results if they concern another scenario or have no notes.
   const isPast = (scenarioOf(taken) ?? chosen) !== chosen || made !== null;
   return (
     <>
       {error !== null && <Trouble error={error} />}
       {scenarios === null && error === null && <Loading what="scenarios" />}
-      {isOver && <p class="drop-here">Drop it: it becomes a scenario of this folder</p>}
+      {isOver && <p class="drop-here">Drop the file to add it to this folder</p>}
       {taken.length > 0 && !isPast && <TakenFiles taken={taken} onClose={forget} />}
       <div class={`catapult ${scenarios?.length === 0 ? 'alone' : ''}`}>
         {scenarios !== null && scenarios.length > 0 && <ScenarioList scenarios={scenarios} chosen={chosen} canAdd={canAdd} />}
@@ -74,13 +74,13 @@ export function Catapult({ path }: { path: readonly string[] }) {
   );
 }
 
-/** The last that is one; null = none is. */
+/** Returns the path of the last imported scenario, or null if there is none. */
 const scenarioOf = (taken: readonly Taken[]): string | null =>
   taken.findLast(({ added }) => (added?.path ?? null) !== null)?.added?.path ?? null;
-/** All went well, and nobody has to know more. */
+/** Returns whether all imports succeeded without notes. */
 const isPlain = (taken: readonly Taken[]): boolean => taken.every(({ added }) => added?.notes.length === 0);
 
-/** What became of files that were dropped or chosen, and of what the form asked for. */
+/** Tracks the results of importing dropped, selected or pasted files. */
 function useTaken(onTaken: (taken: readonly Taken[]) => void) {
   const [taken, setTaken] = useState<readonly Taken[]>([]);
   const [isBusy, setBusy] = useState(false);
@@ -99,7 +99,7 @@ function useTaken(onTaken: (taken: readonly Taken[]) => void) {
   return { taken, isBusy, take, show, forget: () => setTaken([]) };
 }
 
-/** A scenario's path, and behind it perhaps the run whose values the form starts with. */
+/** Parses the route: a scenario path, optionally followed by the run whose values fill the form. */
 function placeOf(path: readonly string[]): { scenario: string | null; again: string | null } {
   if (path[0] === NEW) return { scenario: null, again: null };
   const end = path.findIndex((word) => /\.ya?ml$/.test(word)) + 1;
@@ -107,7 +107,7 @@ function placeOf(path: readonly string[]): { scenario: string | null; again: str
   return { scenario: path.slice(0, end).join('/'), again: path[end] === 'again' ? (path[end + 1] ?? null) : null };
 }
 
-/** Plan of what is written, some time after the last change. */
+/** Requests the plan of the edited text, debounced. */
 function usePlan(
   path: string,
   text: string | null,
@@ -135,7 +135,7 @@ function usePlan(
   return found;
 }
 
-/** The form's values; those of a past run where it is opened from one. */
+/** Holds the form values, initialized from a stored run if one is given. */
 function useForm(again: string | null) {
   const [variables, setVariables] = useState<Readonly<Record<string, string>>>({});
   /** Null until the user chooses a number. */
@@ -159,9 +159,9 @@ function useForm(again: string | null) {
 
 interface WorkbenchInit {
   readonly path: string;
-  /** A past run. */
+  /** The ID of the stored run that fills the form. */
   readonly again: string | null;
-  /** Just now, by the form or from a file. */
+  /** Whether the scenario was just created or imported. */
   readonly isMade: boolean;
   readonly onSaved: () => void;
 }
@@ -206,7 +206,7 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
     await action().catch(setError);
     setBusy(false);
   };
-  /** Answers the version that the file has then. */
+  /** Saves the text and returns the new version of the file. */
   const save = async (over: string | null): Promise<string | null> => {
     if (text === null) return null;
     const written = await api.save(path, text, over);
@@ -260,13 +260,13 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
             isNext={isMade}
             onStart={(agreedUsd) => void act(() => start(agreedUsd))}
           />
-          {!canStart && <span class="dim">This session only reads.</span>}
+          {!canStart && <span class="dim">This session is read-only.</span>}
           {canStart && <WhyNotStarted plan={plan} isLoadWrong={wrong.length > 0} />}
         </div>
         <p class="dim" aria-live="polite">
           {isWritten && !isChanged && (
             <>
-              Written to <code>{shown(path)}</code>
+              Saved to <code>{shown(path)}</code>
             </>
           )}
         </p>
@@ -274,12 +274,12 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
         {error instanceof ApiProblem && error.code === 'QUILT_CONSOLE_CHANGED' && (
           <div class="buttons">
             <button type="button" disabled={isBusy} onClick={() => void act(readAgain)}>
-              Read it again
+              Reload
             </button>
             <button type="button" class="danger" disabled={isBusy} onClick={() => void act(() => save(null))}>
-              Write over it
+              Overwrite
             </button>
-            <span class="dim">Reading it again drops what was changed here.</span>
+            <span class="dim">Reloading discards your edits.</span>
           </div>
         )}
       </Card>
@@ -288,16 +288,16 @@ function Workbench({ path, again, isMade, onSaved }: WorkbenchInit) {
   );
 }
 
-/** Where the form's values are from, and what it cannot show of that run. */
+/** Names the run that the form values come from, and lists the arguments that the form cannot show. */
 function From({ id, view: { isChanged, more } }: { id: string; view: AgainView }) {
   return (
     <p class={`notice ${isChanged ? 'warn' : 'calm'}`}>
-      Filled in as <a href={`#/runs/${encodeURIComponent(id)}`}>{shown(id)}</a> was started.
-      {isChanged && ' The scenario is not what it was then.'}
+      Filled in from the run <a href={`#/runs/${encodeURIComponent(id)}`}>{shown(id)}</a>.
+      {isChanged && ' The scenario has changed since that run.'}
       {more.length > 0 && (
         <>
           {' '}
-          Not here, but kept by “Again” in the list of runs: <code>{shown(more.join(' '))}</code>
+          Not shown here, but kept by “Again” in the list of runs: <code>{shown(more.join(' '))}</code>
         </>
       )}
     </p>

@@ -1,8 +1,8 @@
-// What a chart is made of: its title and lines, each of which reads its column when it is drawn.
+// The definition of a chart: its title and its lines, which read their data at draw time.
 
 export interface Line {
   readonly label: string;
-  /** CSS variable without its dashes. */
+  /** Name of the color's CSS variable, without the leading dashes. */
   readonly tone: string;
   readonly read: () => Float32Array | null;
   readonly isDashed?: boolean;

@@ -1,5 +1,5 @@
-// Moving through time on a chart: dragging and horizontal scrolling pan, Ctrl and the wheel zoom, and the same with
-// arrows, plus, minus, Home and End when the chart has the focus.
+// Pan and zoom input for charts. Dragging and horizontal scrolling pan, and Ctrl with the wheel zooms. A focused chart
+// also accepts the arrow keys, plus, minus, Home and End.
 
 import { chartWindow } from './model.ts';
 
@@ -8,7 +8,7 @@ const ZOOM = 0.7;
 
 const spanMs = (): number => chartWindow.stretch.toMs - chartWindow.stretch.fromMs;
 
-/** True when the key was for the chart. */
+/** Handles a key, and returns false if it is not a chart key. */
 export function chartKey(key: string): boolean {
   if (key === 'ArrowLeft') chartWindow.pan(-spanMs() * PAN_SHARE);
   else if (key === 'ArrowRight') chartWindow.pan(spanMs() * PAN_SHARE);
@@ -20,7 +20,7 @@ export function chartKey(key: string): boolean {
   return true;
 }
 
-/** Pointer and wheel on the plotting area; returns how to stop. */
+/** Adds pointer and wheel listeners to the plot area, and returns a function that removes them. */
 export function listenToPointer(area: HTMLElement): () => void {
   let lastX: number | null = null;
   const down = (event: PointerEvent): void => {

@@ -1,6 +1,5 @@
-// Which charts a run has: load, starts and failures of any run; latency of the chosen metric; loss, jitter and MOS
-// where there are such metrics. What a metric is about is told by its name, as the endpoint types name theirs. Pure but
-// for reading the history.
+// Selects the charts of a run: load, arrivals and failures, the latency of the selected metric, and loss, jitter and
+// MOS if the run has them. Metrics are classified by their names.
 
 import type { ChartInit, Line } from './chart-init.ts';
 import { ALL, type CauseSeries, causeKey, type History, loadKey, type MetricColumn, type MetricSeries, metricKey } from './history.ts';
@@ -36,7 +35,7 @@ export function loadCharts(history: History, group: string): ChartInit[] {
       lines: [
         { label: 'assigned', tone: 'series-3', read: sum('owned') },
         { label: 'planned', tone: 'dim', isDashed: true, read: sum('planned') },
-        // Last, and so on top.
+        // The last line is drawn on top.
         { label: 'active', tone: 'series-1', isFilled: true, read: sum('active') },
       ],
     },
@@ -65,19 +64,19 @@ export function loadCharts(history: History, group: string): ChartInit[] {
 
 const CAUSES_SHOWN = 5;
 
-/** Causes by name, the commonest of this group; those of the generator are the test's own fault, and say so. */
+/** Returns the most frequent error causes of a group. Causes of the load generator are labeled as such. */
 export function commonCauses(history: History, group: string): { label: string; parts: CauseSeries[] }[] {
   const byLabel = new Map<string, { label: string; parts: CauseSeries[]; sum: number }>();
   for (const series of history.causes) {
     if (group !== ALL && series.group !== group) continue;
-    const label = series.side === 'generator' ? `own: ${series.cause}` : series.cause;
+    const label = series.side === 'generator' ? `generator: ${series.cause}` : series.cause;
     const known = byLabel.get(label) ?? { label, parts: [], sum: 0 };
     known.parts.push(series);
     known.sum += history.column(causeKey(series))?.reduce((sum, count) => sum + count, 0) ?? 0;
     byLabel.set(label, known);
   }
   const common = [...byLabel.values()].sort((left, right) => right.sum - left.sum).slice(0, CAUSES_SHOWN);
-  // By name, so that lines keep their colours while two causes race.
+  // Sort by name, so that lines keep their colors when the ranking changes.
   return common.sort((left, right) => (left.label < right.label ? -1 : 1));
 }
 
@@ -107,7 +106,7 @@ function metricSum(history: History, metric: string, group: string): Line['read'
 const seriesFor = (history: History, metric: string, group: string): MetricSeries[] =>
   history.metrics.filter((series) => series.metric === metric && (group === ALL || series.group === group));
 
-/** Percentiles and shares do not add up: those of all groups come from the swarm, made of all samples. */
+/** Percentiles and ratios cannot be summed, so the values for all groups come from the swarm, which computes them from all samples. */
 function figure(history: History, metric: string, group: string, column: MetricColumn): Line['read'] {
   return () => {
     const series = seriesFor(history, metric, group);
@@ -118,13 +117,13 @@ function figure(history: History, metric: string, group: string, column: MetricC
 
 const isMedia = /mos|jitter|lost|loss|plc|conceal/i;
 
-/** Trends that are shown as latencies, busiest names first as they came. */
+/** Returns the trends that are shown as latencies, in order of arrival. */
 export const latencyMetrics = (history: History): string[] => [
   ...new Set(history.metrics.filter(({ metric, kind }) => kind === 'trend' && !isMedia.test(metric)).map(({ metric }) => metric)),
 ];
 
 export function latencyChart(history: History, metric: string, group: string, limit: number | undefined): ChartInit {
-  // What is drawn last is on top.
+  // The last line is drawn on top.
   const columns = ['max', 'p99', 'p95', 'p50'] as const;
   return {
     title: metric,
@@ -136,7 +135,7 @@ export function latencyChart(history: History, metric: string, group: string, li
   };
 }
 
-/** One chart for each metric of media quality. */
+/** Returns one chart per media quality metric. */
 export function mediaCharts(history: History, group: string): ChartInit[] {
   const names = [...new Set(history.metrics.filter(({ metric }) => isMedia.test(metric)).map(({ metric }) => metric))];
   return names.slice(0, 6).map((metric): ChartInit => {
@@ -155,7 +154,7 @@ export function mediaCharts(history: History, group: string): ChartInit[] {
       return {
         title: metric,
         format: formatShare,
-        lines: [{ label: 'share', tone: 'series-4', isFilled: true, read: figure(history, metric, group, 'share') }],
+        lines: [{ label: 'ratio', tone: 'series-4', isFilled: true, read: figure(history, metric, group, 'share') }],
       };
     if (kind === 'counter')
       return {
@@ -176,7 +175,7 @@ export function mediaCharts(history: History, group: string): ChartInit[] {
   });
 }
 
-/** The least of all groups' medians: of a MOS that is the worst. */
+/** Returns the lowest median over all groups, which for MOS is the worst. */
 function lowest(history: History, metric: string, group: string): Line['read'] {
   return () => {
     const least = new Float32Array(history.length).fill(Number.NaN);

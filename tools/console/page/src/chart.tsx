@@ -1,6 +1,6 @@
-// A chart of columns over the run, by uPlot: few, thinned points whatever the length of the run, one cross-hair over
-// all charts, values of the moment beside the names, marks of events over it, and a table of the same figures for who
-// does not see pictures. Each column comes from the history when it is drawn; nothing is kept here.
+// A time series chart, drawn with uPlot. It has downsampled lines, a crosshair shared with the other charts, current
+// values in the legend, event annotations, and a data table for accessibility. The data is read from the history at
+// draw time.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
@@ -15,7 +15,7 @@ import { tone } from './theme.ts';
 import { thin } from './thin.ts';
 
 const HEIGHT = 168;
-/** A pointer this close to a moment means it. */
+/** The pointer selects annotations within this distance. */
 const NEAR_PX = 4;
 const MARKS_TOLD = 3;
 export const GUTTER = 58;
@@ -66,7 +66,7 @@ function optionsOf(
         ({ label, tone: name, isDashed, isFilled }): uPlot.Series => ({
           label,
           stroke: () => tone(name),
-          // Wider lines cost three times as much to draw where there is no graphics card.
+          // Wider lines take three times as long to draw without a GPU.
           width: 1,
           ...(isDashed ? { dash: [5, 4] } : {}),
           ...(isFilled ? { fill: () => `${tone(name)}1f` } : {}),
@@ -89,7 +89,7 @@ function optionsOf(
   };
 }
 
-/** Points of the stretch that is shown, ready for uPlot. */
+/** Returns the points of the visible range in uPlot's format. */
 function dataOf(lines: readonly Line[], points: number): uPlot.AlignedData {
   const { fromMs, toMs } = chartWindow.stretch;
   const from = Math.max(0, history.indexAt(fromMs));
@@ -103,7 +103,7 @@ function dataOf(lines: readonly Line[], points: number): uPlot.AlignedData {
   return [x, ...columns];
 }
 
-/** The clock; on the chart under the pointer what was going on then, too. */
+/** Returns the time and, for the chart under the pointer, the annotations at that time. */
 function momentText(plot: uPlot, atMs: number): string {
   if (!plot.over.matches(':hover')) return formatClock(atMs);
   const { fromMs, toMs } = chartWindow.stretch;
@@ -123,7 +123,7 @@ export function Chart(init: ChartInit) {
   current.current = init;
   const shape = `${init.lines.map(({ label, tone: name }) => label + name).join('|')}|${init.limit}`;
 
-  // The plot is made anew only when its lines are others; what they read is read through `current`
+  // Recreate the plot only when its set of lines changes. The data is read through `current`.
   useEffect(() => {
     const at = place.current;
     if (at === null) return;
@@ -133,7 +133,7 @@ export function Chart(init: ChartInit) {
       if (moment.current !== null) moment.current.textContent = plot.cursor.idx == null ? '' : momentText(plot, plot.data[0][index] ?? 0);
       values.current?.querySelectorAll('dd').forEach((cell, line) => {
         let value: number | null | undefined = null;
-        // The last moments may still be empty for some: then the newest that is known.
+        // The latest points of a line may still be empty, so fall back to its newest value.
         for (let back = index; back >= Math.max(0, index - 6) && value == null; back--) value = plot.data[line + 1]?.[back];
         cell.textContent = value == null ? '–' : current.current.format(value);
       });
@@ -185,7 +185,7 @@ export function Chart(init: ChartInit) {
         tabIndex={0}
         role="group"
         aria-roledescription="chart"
-        aria-label={`${shown(init.title)}; arrows move, plus and minus zoom, End follows`}
+        aria-label={`${shown(init.title)}; arrow keys pan, plus and minus zoom, End follows the run`}
         onKeyDown={onKeyDown}
       />
       {init.limit !== undefined && (
@@ -201,7 +201,7 @@ export function Chart(init: ChartInit) {
 
 const ROWS = 24;
 
-/** The stretch that is shown as a table; made only when it is opened. */
+/** The visible range as a table, rendered only when expanded. */
 function ChartTable({ title, lines, format }: ChartInit) {
   const [isOpen, setOpen] = useState(false);
   return (

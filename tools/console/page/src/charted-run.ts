@@ -1,6 +1,6 @@
-// Of which run the charts tell: the one that is watched, or one of the list while it is looked at. Whoever draws charts
-// says so first, with `chartRun`; the parts of a chart then find history, window and marks here. Only one run is
-// charted at a time, because the page shows one tab at a time.
+// Holds the run that the charts display: the watched run or a stored one. A view calls `chartRun` before it renders
+// charts, which then read the history, time window and annotations from this module. The page shows one tab at a time,
+// so only one run is charted.
 
 import type { Summary } from '../../../../node/report/summary-types.ts';
 import type { RunBySecond, TimelineMessage } from '../../protocol.ts';
@@ -30,17 +30,17 @@ export function chartRun(run: ChartedRun): void {
   chartWindow = run.window;
 }
 
-/** More of a run, put where it belongs. */
+/** Merges a timeline message into a run. */
 export function extend({ history: points, window }: ChartedRun, message: TimelineMessage): void {
   points.apply(message);
   const { times } = points;
   window.extend(times[0] ?? 0, times[times.length - 1] ?? 0);
 }
 
-/** How its thresholds stood at the end. */
+/** Returns the final state of the thresholds. */
 export const lastStanding = ({ thresholds, run }: Pick<Summary, 'thresholds' | 'run'>): Standing => ({ thresholds, atMs: run.durationMs });
 
-/** A run that is over, whole. */
+/** Returns the chart data of a finished run. */
 export function storedRun(stored: RunBySecond, summary: Summary): ChartedRun {
   const run = createChartedRun();
   extend(run, { type: 'timeline', isWhole: true, ...stored });

@@ -1,5 +1,4 @@
-// The charts of the scoreboard with what steers them all: how much of the run, which group, which metric, and what the
-// marks mean.
+// The charts of the Scoreboard with their toolbar: time range, group, metric and annotation legend.
 
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { ThresholdResult } from '../../../../node/report/summary-types.ts';
@@ -20,7 +19,7 @@ const spans: ReadonlyArray<readonly [name: string, ms: number | null]> = [
   ['All', null],
 ];
 
-/** What there is to choose from, and the lines that there are: counted anew only when there are other points. */
+/** Caches a key of the available choices and lines, recomputed only when the history changes. */
 const known = new WeakMap<object, { readonly version: number; readonly names: string }>();
 function choices(): string {
   const last = known.get(history);
@@ -31,14 +30,14 @@ function choices(): string {
   return names;
 }
 
-/** Counts up when the stretch is another, and when there is more to choose from. */
+/** Re-renders when the visible range or the available choices change. */
 function useWindow(): void {
   const [, show] = useState('');
   useEffect(() => {
     const listener = (): void => {
       const { spanMs, isFollowing } = chartWindow;
       const names = `${choices()} ${hostsShape()}`;
-      // While it is dragged, the time shown changes with each step; while it follows, nothing here does.
+      // The displayed time changes while the user pans, but not while the chart follows the run.
       show(`${spanMs} ${isFollowing} ${names} ${isFollowing ? '' : Math.round(chartWindow.stretch.toMs / 1000)}`);
     };
     listener();
@@ -62,7 +61,7 @@ function Choice(props: { label: string; value: string; all?: string; names: read
   );
 }
 
-/** The smallest limit of a percentile threshold on this metric. */
+/** Returns the lowest limit of the percentile thresholds on this metric. */
 function limitOf(thresholds: readonly ThresholdResult[], metric: string, group: string): number | undefined {
   const limits = thresholds
     .filter(({ selector, unit, expression }) => unit === 'ms' && /^p\(|^max|^med/.test(expression) && selector.split('{')[0] === metric)
@@ -72,8 +71,8 @@ function limitOf(thresholds: readonly ThresholdResult[], metric: string, group: 
 }
 
 /**
- * What people look for first: a metric that a threshold is on, then what the endpoint types say is their latency,
- * joining last.
+ * Returns the candidates for the default latency metric: those with a threshold, then the main latencies of the
+ * endpoint types, then the join duration.
  */
 const likely = (thresholds: readonly ThresholdResult[]): string[] => [
   ...thresholds.filter(({ unit }) => unit === 'ms').map(({ selector }) => selector.split('{')[0] ?? ''),
@@ -81,7 +80,7 @@ const likely = (thresholds: readonly ThresholdResult[]): string[] => [
   ...history.heatMetrics,
 ];
 
-/** Lines are chosen again after so many changes: that reads every column, and they should not change under the eye. */
+/** Host lines are reselected only every this many updates, because selection reads every column and frequent changes would distract. */
 const HOST_CHOICE_VERSIONS = 5;
 const hostsShape = (): string =>
   history.hosts.length === 0 ? '' : `${history.hosts.length} ${Math.floor(history.version / HOST_CHOICE_VERSIONS)}`;
@@ -114,7 +113,7 @@ export function Charts({ thresholds }: { thresholds: readonly ThresholdResult[] 
   const chosen = [metric, ...likely(thresholds)].find((name) => names.includes(name)) ?? names[0] ?? '';
   const limit = limitOf(thresholds, chosen, group);
   const shape = `${group}|${chosen}|${limit}|${choices()}`;
-  // Which charts there are depends on what `shape` names
+  // `shape` covers everything that determines the set of charts.
   const lists = useMemo(
     () => ({
       throughput: throughputCharts(history, group),

@@ -1,6 +1,5 @@
-// Texts of scenarios that were changed and not saved, by path, for as long as the page is open: who looks at another
-// scenario, or drops a file onto the page, finds them again. With what the file had when the change began, so that
-// nothing is written over that somebody else wrote meanwhile.
+// Keeps unsaved scenario edits by path while the page is open, so that they survive switching scenarios or dropping a
+// file. Each draft remembers the version it is based on, to detect concurrent changes.
 
 import type { ReadScenario } from './api.ts';
 
@@ -9,7 +8,7 @@ export interface Draft {
   readonly text: string;
 }
 
-/** As many as a folder shows. */
+/** Equal to the maximum number of scenarios listed. */
 const DRAFTS_MAX = 200;
 const drafts = new Map<string, Draft>();
 

@@ -1,11 +1,11 @@
-// Files that are dragged over the page. While somebody listens, a file is never opened in the page's place, nor written
-// into the editor, which would take it for text.
+// Handles files dragged onto the page. It prevents the browser from opening a dropped file and the editor from
+// inserting it as text.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 
 const hasFiles = (event: DragEvent): boolean => event.dataTransfer?.types.includes('Files') === true;
 
-/** True while files are over the page. `onFiles` null: nothing can be done with them. */
+/** Returns true while files are dragged over the page. With a null `onFiles`, drops are ignored. */
 export function useDropped(onFiles: ((files: readonly File[]) => void) | null): boolean {
   const [isOver, setOver] = useState(false);
   const latest = useRef(onFiles);
@@ -18,7 +18,7 @@ export function useDropped(onFiles: ((files: readonly File[]) => void) | null): 
       setOver(latest.current !== null);
     };
     const leave = (event: DragEvent): void => {
-      // Of the window, not of one thing in it.
+      // The pointer left the window, not just an element.
       if (event.relatedTarget === null) setOver(false);
     };
     const drop = (event: DragEvent): void => {
@@ -34,7 +34,7 @@ export function useDropped(onFiles: ((files: readonly File[]) => void) | null): 
       ['dragleave', leave],
       ['drop', drop],
     ] as const;
-    // Before the editor hears of it.
+    // Capture the events before the editor receives them.
     for (const [name, listener] of listeners) addEventListener(name, listener, { capture: true });
     return () => {
       for (const [name, listener] of listeners) removeEventListener(name, listener, { capture: true });

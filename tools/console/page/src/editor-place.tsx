@@ -1,4 +1,4 @@
-// The place of the editor, which is loaded with the language's words when somebody edits.
+// Lazily loads the editor and the scenario schema, and mounts the editor.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { api } from './api.ts';
@@ -16,7 +16,7 @@ export function EditorPlace({
 }) {
   const place = useRef<HTMLDivElement>(null);
   const [error, setError] = useState<unknown>(null);
-  // One editor for each file; its text is its own from then on
+  // Create one editor per file. From then on, the editor owns the text.
   useEffect(() => {
     let editor: Editor | null = null;
     let isWanted = true;

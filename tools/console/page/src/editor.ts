@@ -1,6 +1,6 @@
-// The editor for scenarios: CodeMirror with YAML, problems of the server's check at their places, and words from the
-// JSON Schema. A chunk of its own, loaded when somebody edits. It lives in a shadow root, where its styles are adopted
-// sheets: the page's policy allows no style elements.
+// The scenario editor: CodeMirror with YAML highlighting, the server's validation problems, and completion from the
+// JSON Schema. It is a separate, lazily loaded chunk. It lives in a shadow root with adopted style sheets, because the
+// page's CSP forbids style elements.
 
 import { autocompletion, type CompletionContext, type CompletionResult, completionKeymap } from '@codemirror/autocomplete';
 import { defaultKeymap, history, historyKeymap, indentLess, indentMore } from '@codemirror/commands';
@@ -23,10 +23,10 @@ export interface Editor {
 
 const theme = EditorView.theme({
   '&': { height: '100%', fontSize: '13px', color: 'var(--text)', backgroundColor: 'transparent' },
-  // Its place on the page is outlined.
+  // The container draws the focus outline.
   '&.cm-focused': { outline: 'none' },
   '.cm-scroller': { fontFamily: 'ui-monospace, SFMono-Regular, Menlo, Consolas, monospace', lineHeight: '1.55' },
-  // Lines that are scrolled sideways pass below the numbers.
+  // Opaque, because horizontally scrolled lines pass under the line numbers.
   '.cm-gutters': { backgroundColor: 'var(--card)', color: 'var(--dim)', border: 'none' },
   '.cm-activeLine': { backgroundColor: 'var(--hover)' },
   '.cm-cursor': { borderLeftColor: 'var(--text)' },
@@ -85,7 +85,7 @@ export function createEditor(place: HTMLElement, schema: Schema, onChange: (text
         lineNumbers(),
         lintGutter(),
         history(),
-        // Characters that write nothing or turn writing around: a point in their place.
+        // Show invisible and bidirectional control characters as dots.
         highlightSpecialChars(),
         drawSelection(),
         indentOnInput(),
@@ -109,7 +109,7 @@ export function createEditor(place: HTMLElement, schema: Schema, onChange: (text
     }),
   });
   return {
-    // Not to be undone: below it there is nothing.
+    // Exclude from the undo history, or undo would empty the editor.
     setText: (text) =>
       view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: text }, annotations: Transaction.addToHistory.of(false) }),
     setProblems: (problems) =>

@@ -1,5 +1,5 @@
-// A run that is over, from what is written of it: its charts, and its report. For the run that is watched when its
-// nodes were gone before anybody looked, and for runs of the list.
+// Shows the report and charts of a finished run: a stored run, or the watched run if its nodes exited before the page
+// was opened.
 
 import type { ComponentChildren } from 'preact';
 import type { Summary } from '../../../../node/report/summary-types.ts';

@@ -1,5 +1,6 @@
-// The faults of the run: what was broken, what is now, and what is to come, with what each host did. Who may steer can play
-// one of the scenario now, after a question, and heal without any. What could not be healed stands first, with its commands.
+// The live fault table: past, active and pending faults, with the state of each host. Operators can inject a scenario
+// fault after a confirmation, and heal without one. Faults that could not be healed come first, with their cleanup
+// commands.
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
@@ -12,10 +13,10 @@ import { useOrders } from './steer.tsx';
 import { formatClock, NONE, shown } from './text.ts';
 
 const STATES: Readonly<Record<FaultRow['state'], readonly [word: string, tone: Tone]>> = {
-  waiting: ['to come', 'calm'],
+  waiting: ['pending', 'calm'],
   skipped: ['skipped', 'warn'],
   cued: ['starting', 'accent'],
-  applied: ['broken now', 'bad'],
+  applied: ['active', 'bad'],
   done: ['done', 'calm'],
   healed: ['healed', 'good'],
   refused: ['refused', 'warn'],
@@ -64,7 +65,7 @@ export function Faults({ live, runId, canSteer }: { live: LiveState; runId: stri
   return (
     <Card title="Faults" id="live-faults" class="faults" aside={canSteer && healAll}>
       <Stuck faults={faults} />
-      <ul class="timetable" aria-label="Timetable">
+      <ul class="timetable" aria-label="Fault schedule">
         {faults.map((fault) => (
           <Row key={fault.id} fault={fault}>
             {canSteer && actionOf(fault)}
@@ -79,9 +80,9 @@ export function Faults({ live, runId, canSteer }: { live: LiveState; runId: stri
       {error !== null && <Trouble error={error} />}
       {asked !== null && (
         <Ask
-          title={`Break ${shown(asked.name, 64)} now?`}
-          yes="Break it"
-          no="Leave it"
+          title={`Inject ${shown(asked.name, 64)} now?`}
+          yes="Inject"
+          no="Cancel"
           tone="danger solid"
           command={words('quilt-swarm', 'break', asked.name)}
           onYes={() => void give([{ order: 'break', fault: asked.name }])}
@@ -90,7 +91,7 @@ export function Faults({ live, runId, canSteer }: { live: LiveState; runId: stri
           <p>
             <Text text={`${whatOf(asked)}, on ${asked.where}.`} />
           </p>
-          <p class="dim">The steady state is not asked, and the timetable stays as it is.</p>
+          <p class="dim">The steady state is not checked first, and the fault schedule is unchanged.</p>
         </Ask>
       )}
     </Card>
@@ -116,8 +117,8 @@ function Stuck({ faults }: { faults: readonly FaultRow[] }) {
 function Row({ fault, children }: { fault: FaultRow; children: ComponentChildren }) {
   const { name, atMs, state, isByHand, round, when, where, hosts, hostsLeftOut, isSteady, why } = fault;
   const [word, tone] = STATES[state];
-  const occasion = isByHand ? 'by hand' : round === null ? when : `${when}, round ${round}`;
-  // That a host has healed, the state says.
+  const occasion = isByHand ? 'manual' : round === null ? when : `${when}, round ${round}`;
+  // The state chip already covers hosts that have healed.
   const telling = hosts.filter((host) => host.state !== 'healed');
   const on =
     hosts.length === 0 ? where : `${hosts.map((host) => host.name).join(', ')}${hostsLeftOut > 0 ? ` and ${hostsLeftOut} more` : ''}`;

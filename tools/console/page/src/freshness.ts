@@ -1,5 +1,5 @@
-// When a list of runs is worth asking for again: another run is watched, it began or ended, or the page is looked at
-// again. A word that is another one then.
+// Returns a key that changes when the run list should be reloaded: the watched run changes, starts or ends, or the page
+// becomes visible again.
 
 import { useEffect, useState } from 'preact/hooks';
 import { useModel } from './model.ts';

@@ -1,5 +1,4 @@
-// The way from a file to a scenario: a place to choose one, and what became of those that were taken, with what their
-// importer could not carry over.
+// The file picker for imports, and the import results with the importer's notes.
 
 import { useEffect, useRef } from 'preact/hooks';
 import { FILE_BYTES_MAX } from '../../bounds.ts';
@@ -23,7 +22,7 @@ export function ChooseFile({ isBusy, onFiles }: ChooseInit) {
           disabled={isBusy}
           onChange={({ currentTarget }) => {
             onFiles([...(currentTarget.files ?? [])]);
-            // The same file may be chosen again.
+            // Allow the same file to be selected again.
             currentTarget.value = '';
           }}
         />
@@ -38,7 +37,7 @@ export function ChooseFile({ isBusy, onFiles }: ChooseInit) {
 
 export function TakenFiles({ taken, onClose }: { taken: readonly Taken[]; onClose: () => void }) {
   const place = useRef<HTMLElement>(null);
-  // To be read before anything is started.
+  // Focus the results, so that they are read before a run is started.
   useEffect(() => place.current?.focus(), [taken]);
   return (
     <section ref={place} tabIndex={-1} class="notice calm taken" aria-label="Added files">
@@ -54,9 +53,9 @@ export function TakenFiles({ taken, onClose }: { taken: readonly Taken[]; onClos
             {added !== null && (
               <p>
                 {added.files.includes(name)
-                  ? `${shown(name, 80)} is added.`
-                  : `${shown(name, 80)} is now ${shown(added.files.join(', '))}.`}
-                {added.notes.length > 0 && ' Good to know:'}
+                  ? `${shown(name, 80)} was added.`
+                  : `${shown(name, 80)} was imported as ${shown(added.files.join(', '))}.`}
+                {added.notes.length > 0 && ' Notes:'}
               </p>
             )}
             {added !== null && added.notes.length > 0 && (

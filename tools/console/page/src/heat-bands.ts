@@ -1,13 +1,12 @@
-// Latency over time as a picture, in numbers: which points fall into which column of pixels, and how strong a cell is.
-// Columns are normalised each by itself where asked, because a busy minute would hide a quiet one. Pure; drawing is
-// heat-map.tsx.
+// Computes a latency heat map: it groups timeline points into pixel columns and derives the intensity of each cell.
+// heat-map.tsx draws the result.
 
 export interface HeatPicture {
-  /** Columns from left to right; each has a start and a width as shares of the picture, 0 to 1. */
+  /** Columns from left to right, with position and width as fractions of the total width. */
   readonly columns: readonly { readonly left: number; readonly width: number }[];
-  /** Column after column, band after band from the fastest up: 0 to 1. */
+  /** Cell intensities from 0 to 1, by column and then by bucket, fastest first. */
   readonly strength: Float32Array;
-  /** Bands that are shown: from `bandFirst` on, up to the slowest that ever counts. */
+  /** The visible buckets start at this index and extend to the slowest non-empty one. */
   readonly bandFirst: number;
   readonly bandCount: number;
 }
@@ -19,7 +18,7 @@ export interface HeatSource {
   readonly bands: number;
 }
 
-/** At least this many bands are shown, so that an even target does not look like a wall. */
+/** Minimum number of visible buckets, so that a constant latency does not fill the chart. */
 const BANDS_MIN = 6;
 const FLOOR = 0.08;
 
@@ -59,7 +58,7 @@ function bandsUsed(sums: Float32Array, bands: number): [first: number, count: nu
   return [start, Math.min(bands - start, count)];
 }
 
-/** By the square root and never below a floor, so that one slow answer among thousands can be seen. */
+/** Scales counts by their square root, with a floor, so that one slow response among thousands stays visible. */
 function strengthOf(sums: Float32Array, bands: number, first: number, count: number): Float32Array {
   const most = sums.reduce((max, sum) => Math.max(max, sum), 0);
   const strength = new Float32Array((sums.length / bands) * count);
@@ -83,7 +82,7 @@ function lowerBound(times: Float64Array, atMs: number): number {
   return low;
 }
 
-/** What a band holds, for an axis or a table. `format` makes a bound readable. */
+/** Returns the label of a bucket, for an axis or a table. */
 export function bandLabel(boundsMs: readonly number[], band: number, format: (ms: number) => string): string {
   const upper = boundsMs[band];
   return upper === undefined ? `over ${format(boundsMs.at(-1) ?? 0)}` : `to ${format(upper)}`;
