@@ -1,6 +1,6 @@
-// What a node is in its swarm - phase, term, shards - and, while it coordinates, how the run stands - nodes, load,
-// thresholds, money - as metric families beside those of its windows. Of the run only its coordinator tells: sums over
-// all nodes count nothing twice. What is not known is left out, since zero would be a statement. Pure.
+// Converts a node's status to metric families: its own state (phase, term, shards) and, on the coordinator, the state
+// of the run (nodes, load, thresholds, cost). Only the coordinator exports run metrics, so that sums over nodes count
+// nothing twice. Unknown values are omitted instead of being reported as zero.
 
 import { PHASES } from '../core/messages.ts';
 import type { Family } from '../report/metric-families.ts';
@@ -31,12 +31,12 @@ function ofNode({ node, phase, isCoordinator, term, nodes, workerPids, counters 
   const phases = PHASES.map((each) => ({ tags: { phase: each }, value: each === phase ? 1 : 0 }));
   const events = Object.entries(counters).map(([event, value]) => ({ tags: { event }, value }));
   return [
-    ...family('gauge', 'node_phase', '', 'phase of the run as this node knows it: 1 for the one it is in', phases),
-    ...family('gauge', 'node_coordinator', '', '1 while this node coordinates', [{ value: isCoordinator ? 1 : 0 }]),
+    ...family('gauge', 'node_phase', '', 'phase of the run as seen by this node: 1 for the current phase', phases),
+    ...family('gauge', 'node_coordinator', '', '1 while this node is the coordinator', [{ value: isCoordinator ? 1 : 0 }]),
     ...family('gauge', 'node_term', '', 'term of the coordinator that this node follows', [{ value: term }]),
     ...family('gauge', 'node_shards', '', 'shards that this node owns', [{ value: own?.shards }]),
     ...family('gauge', 'node_workers', '', 'worker processes of this node', [{ value: workerPids.length }]),
-    ...family('counter', 'node_events', '', 'bytes, messages, and what was refused or dropped, by name', events),
+    ...family('counter', 'node_events', '', 'bytes, messages, rejections and drops, by name', events),
   ];
 }
 
@@ -45,24 +45,24 @@ function ofRun({ board, nodes, thresholds, sinceT0Ms }: StatusView): Family[] {
   const countOf = (wanted: string): number => nodes.filter(({ state }) => state === wanted).length;
   const rows = thresholds.map(({ selector: metric, expression, observed, state }) => ({ tags: { metric, expression }, observed, state }));
   return [
-    ...family('gauge', 'run_elapsed_seconds', 'seconds', 'since T0', [{ value: sinceT0Ms === null ? null : sinceT0Ms / MS_PER_S }]),
+    ...family('gauge', 'run_elapsed_seconds', 'seconds', 'time since T0', [{ value: sinceT0Ms === null ? null : sinceT0Ms / MS_PER_S }]),
     ...family(
       ...(['gauge', 'run_nodes', '', 'nodes of the run by state'] as const),
       states.map((state) => ({ tags: { state }, value: countOf(state) })),
     ),
     ...family(
-      ...(['gauge', 'run_endpoints_planned', '', 'endpoints that the plan has now'] as const),
+      ...(['gauge', 'run_endpoints_planned', '', 'planned number of active endpoints'] as const),
       board.groups.map(({ group, planned }) => ({ tags: { group }, value: planned })),
     ),
     ...family(
-      ...(['gauge', 'run_threshold_observed', '', "in the metric's own unit (ms, share, count)"] as const),
+      ...(['gauge', 'run_threshold_observed', '', "observed value in the metric's unit (ms, ratio, count)"] as const),
       rows.map(({ tags, observed }) => ({ tags, value: observed })),
     ),
     ...family(
-      ...(['gauge', 'run_threshold_met', '', '1 = met, 0 = not; left out while there are no samples'] as const),
+      ...(['gauge', 'run_threshold_met', '', '1 if met, 0 if not; omitted while there are no samples'] as const),
       rows.map(({ tags, state }) => ({ tags, value: state === 'no-samples' ? null : state === 'pass' ? 1 : 0 })),
     ),
-    ...family('gauge', 'run_cost_usd', 'usd', 'spent so far, where prices are known', [{ value: board.spending?.usd }]),
+    ...family('gauge', 'run_cost_usd', 'usd', 'cost so far, where prices are known', [{ value: board.spending?.usd }]),
   ];
 }
 

@@ -1,6 +1,6 @@
-// How the report reaches an observer when a majority of the committee is lost and nobody can seal the run. Each surviving
-// voter gives up, writes a report of what it has counted, and keeps it for the observer. An observer that hears no
-// coordinator asks the voters for these reports.
+// Delivers a report to an observer when a majority of the committee is lost and the run cannot be sealed. Each
+// surviving voter times out, writes a report from the windows that it has counted, and keeps it for the observer. An
+// observer without a coordinator polls the voters for these reports.
 
 import type { ExitName } from '../base/errors.ts';
 import { isLargeSwarm, isObserver } from '../core/config.ts';
@@ -15,19 +15,25 @@ import { wait } from './runtime-clock.ts';
 
 const POLL_MS = 2000;
 
-/** The observer that this node keeps its report for if the run is not sealed; null unless this node is a voter. */
+/** Returns the observer for which this node keeps its report if the run is not sealed. Null unless this node is a voter. */
 function observerServedBy({ chain, config, facts }: NodeState): NodeId | null {
   const hasObserver = facts.hellos.get(config.founder)?.body.voter === false;
   return hasObserver && !isObserver(config) && chain.voters.has(config.self) ? config.founder : null;
 }
 
-/** The observer that a node waits for as it exits. A voter that fails or is told to leave knows nothing of the run's end. */
+/**
+ * Returns the observer that a node waits for as it exits. Null for a voter that failed or was asked to leave, because
+ * it does not know how the run ended.
+ */
 export function awaitedObserver(state: NodeState, exit: ExitName): NodeId | null {
   const hasGivenUp = state.chain.phase !== 'sealed' && state.exited && state.leave === 'no' && exit !== 'internalFault';
   return hasGivenUp ? observerServedBy(state) : null;
 }
 
-/** Those that fetch the report, also if they were away when the run ended. Of a run that is not sealed, only an observer does. */
+/**
+ * Returns the witnesses that fetch the report, including those that were disconnected when the run ended. For an
+ * unsealed run, only an observer does.
+ */
 export function fetchingWitnesses(state: NodeState): NodeId[] {
   const { coordinator, chain, facts, config } = state;
   if (chain.phase !== 'sealed') return isObserver(config) ? [config.self] : [observerServedBy(state) ?? []].flat();
@@ -35,12 +41,12 @@ export function fetchingWitnesses(state: NodeState): NodeId[] {
 }
 
 /**
- * How a sealed run ended, for a witness that has counted the windows itself. It writes its own report if the coordinator
- * died before handing one over. Null for any other node.
+ * Returns how a sealed run ended, for a witness that has counted the windows, and null for any other node. Such a
+ * witness writes its own report if the coordinator died before transferring one.
  */
 export function substituteReportInput({ chain, config }: NodeState): Pick<JudgeInput, 'reason' | 'message' | 'sealedExit'> | null {
   const hasWindows = config.role === 'witness' && (chain.voters.has(config.self) || !isLargeSwarm(config));
-  // The seal's own message is the verdict.
+  // Use the drain decision's message, because the seal's message is the verdict.
   const drain = chain.decisions.find((decision) => decision.kind === 'phase' && decision.body.phase === 'draining');
   if (!hasWindows || drain?.kind !== 'phase' || chain.endReason === null || chain.exit === null) return null;
   return { reason: chain.endReason, message: drain.body.message, sealedExit: chain.exit };
@@ -62,7 +68,7 @@ export interface SurvivingReport {
 export interface SurvivorSearch {
   readonly state: Pick<NodeState, 'chain' | 'config' | 'nowMs' | 'orphanSinceMs'>;
   readonly clock: RuntimeClock;
-  /** Asks a voter for its own report. Null if the voter cannot be reached. */
+  /** Requests a voter's own report. Resolves to null if the voter is unreachable. */
   readonly ask: (voter: NodeId) => Promise<ControlAnswer | null>;
   readonly isCancelled: () => boolean;
 }
@@ -70,8 +76,8 @@ export interface SurvivorSearch {
 const windowsOf = ({ report }: SurvivingReport): number => sum(report.summary.nodes.map(({ windows }) => windows));
 
 /**
- * Resolves to the most complete report once every reachable voter has written one, or to null if the run is sealed or the
- * search is cancelled. A voter without a report may still have a coordinator, so the run may be going on.
+ * Resolves to the most complete report once every reachable voter has written one, or to null if the run is sealed or
+ * the search is canceled. A voter without a report may still have a coordinator, so the run may still be in progress.
  */
 export async function findSurvivingReport({ state, clock, ask, isCancelled }: SurvivorSearch): Promise<SurvivingReport | null> {
   const isOver = (): boolean => isCancelled() || state.chain.phase === 'sealed';
@@ -82,7 +88,7 @@ export async function findSurvivingReport({ state, clock, ask, isCancelled }: Su
     const voters = [...state.chain.voters].filter((voter) => voter !== state.config.self);
     const first = await Promise.all(voters.map(ask));
     if (!first.some((answer) => answer?.ok)) continue;
-    // This machine's network may have returned after the other dials had failed.
+    // Retry unreachable voters, because this machine's network may have recovered after their dials failed.
     const answers = await Promise.all(voters.map(async (voter, index) => ({ voter, answer: first[index] ?? (await ask(voter)) })));
     if (!isOrphaned() || answers.some(({ answer }) => answer?.ok === false)) continue;
     const found = answers.flatMap(({ voter, answer }) => (answer?.ok ? { voter, report: answer.value as RunReport } : []));

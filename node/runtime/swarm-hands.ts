@@ -1,7 +1,7 @@
-// Faults of the swarm itself, carried out by the node that they befall; all others go on to the hands of its callers. A
-// lost node ends without a word. A lost coordinator stands still for the fault's length and comes back as a machine that
-// slept: it is usually the launcher, whose end would be the end of the run. Neither can say anything while it is gone, so
-// each says just before what it is about to do.
+// Executes faults that target the swarm itself, on the affected node, and delegates all others to the client fault
+// executor. A lost node exits without notifying its peers. A lost coordinator only pauses for the fault's duration and
+// resumes like a machine that slept, because it is usually the launcher, whose exit would end the run. Neither can
+// report while it is gone, so each reports the fault just before it takes effect.
 
 import type { Hands } from '../goblin/hands.ts';
 import type { RuntimeClock } from './components.ts';
@@ -9,13 +9,13 @@ import type { RuntimeClock } from './components.ts';
 export interface SwarmHandsInit {
   readonly clock: RuntimeClock;
   readonly callers: Hands;
-  /** Whether the others have a majority without those that this task befalls. */
+  /** Returns whether the other voters have a majority without the nodes that this task affects. */
   readonly isSurvived: (id: string) => boolean;
   readonly vanish: (fault: string) => void;
   readonly standStill: (forMs: number) => void;
 }
 
-/** For the last word to be on disk and on its way. */
+/** Time for the last report to be written and sent. */
 const WORD_MS = 400;
 
 export function createSwarmHands({ clock, callers, isSurvived, vanish, standStill }: SwarmHandsInit): Hands {
@@ -44,7 +44,7 @@ export function createSwarmHands({ clock, callers, isSurvived, vanish, standStil
     heal: (id, why) => (waiting.has(id) ? waiting.get(id)?.(why) : callers.heal(id, why)),
     renew: (untilMs) => callers.renew(untilMs),
     async close() {
-      for (const callOff of [...waiting.values()]) callOff('this node leaves');
+      for (const callOff of [...waiting.values()]) callOff('this node is leaving');
       await callers.close();
     },
   };

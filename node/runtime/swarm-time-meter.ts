@@ -1,11 +1,11 @@
-// How exact this node's idea of swarm time is, for its windows: times that one node stamps and another reads are right to
-// within this.
+// Records the error bound of this node's swarm time in its windows. It limits the accuracy of times that one node
+// stamps and another reads.
 
 import { METRIC } from '../report/builtin-metrics.ts';
 import { createStatistics } from '../report/stats.ts';
 import type { Series } from '../report/stats-types.ts';
 
-/** `errorMs` answers Infinity while the node has not learnt swarm time. */
+/** `errorMs` returns Infinity until the node has learned swarm time. */
 export function createSwarmTimeMeter(errorMs: () => number): () => readonly Series[] {
   const statistics = createStatistics();
   const error = statistics.tagged({}).trend(METRIC.swarmTimeError);

@@ -1,5 +1,5 @@
-// Decides why a worker fell behind in one window, from what it used of the CPU and how long it waited for it. The answer
-// changes no verdict; it selects the advice that a tainted run ends with (report/taint-causes.ts).
+// Diagnoses why a worker fell behind in one window, from its CPU use and its time waiting for a CPU. The result does
+// not affect the verdict; it selects the advice shown for a tainted run (report/taint-causes.ts).
 
 import type { TaintCause } from '../report/taint-causes.ts';
 import type { WorkerHealth } from '../worker/protocol.ts';
@@ -16,16 +16,19 @@ export interface WindowUsage {
 
 /** Above this, the generator competes mostly with itself. It is below 1 because a window averages over idle moments too. */
 const SATURATED = 0.75;
-/** Fewer endpoints start within a few milliseconds, unless each starts a program. */
+/** Fewer endpoints than this start within a few milliseconds, unless each starts a program. */
 const BURST_MIN = 100;
 const BURST_FACTOR = 4;
-/** Of the time in which a worker could run, the fraction that it waited for a core. In a burst its siblings take up to half. */
+/**
+ * The fraction of a worker's runnable time spent waiting for a core, above which it is starved. In a burst, its
+ * siblings account for up to half.
+ */
 const STARVED = 0.3;
 const STARVED_IN_BURST = 0.6;
 
 const delayMsOf = ({ loopDelayMsMax, latenessMsP99 }: WorkerHealth): number => Math.max(loopDelayMsMax, latenessMsP99);
 
-/** Null when the measurements show no cause, for example when one long operation blocked an otherwise idle worker. */
+/** Returns null if the measurements show no cause, for example when one long operation blocked an otherwise idle worker. */
 export function taintCauseOf({ workers, durationMs, utilization, turnover, turnoverBefore }: WindowUsage): TaintCause | null {
   const [worst] = workers.toSorted((one, other) => delayMsOf(other) - delayMsOf(one));
   if (worst === undefined) return null;

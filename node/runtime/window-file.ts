@@ -1,6 +1,6 @@
-// Reads a file of windows (run-folder.ts has its form) piece by piece, so that its size does not matter. Bytes that are no
-// record are passed over until one begins again: a damaged block costs the windows in it, and not the rest of the run.
-// Records have no checksum; whether a payload is a window is for window-codec.ts to say.
+// Streams a window file (see run-folder.ts for the format) in chunks, so it can be of any size. Invalid bytes are
+// skipped until the next record begins, so a damaged block loses only the windows in it. Records have no checksum;
+// window-codec.ts validates their payloads.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import type { NodeId, WindowFrame } from '../core/messages.ts';
@@ -13,9 +13,9 @@ export interface StoredWindow {
 
 export const LENGTH_BYTES = 4;
 const PIECE_BYTES = 256 * 1024;
-/** Above the largest window: a damaged length must not be allocated. */
+/** Larger than any window. Prevents allocating for a corrupt length. */
 const RECORD_BYTES_MAX = 9 * 1024 * 1024;
-/** How every record begins in CBOR. */
+/** The first CBOR byte of every record. */
 const LIST_OF_THREE = 0x83;
 
 function recordOf(bytes: Uint8Array): StoredWindow | null {
@@ -31,9 +31,9 @@ function recordOf(bytes: Uint8Array): StoredWindow | null {
 export interface ReadOptions {
   readonly fromByte?: number;
   readonly toByte?: number;
-  /** Told at the end how many bytes were in no record, if any. */
+  /** Called at the end with the number of bytes that belonged to no record, if any. */
   readonly onDamage?: (bytes: number) => void;
-  /** Told now and then how many bytes are read. */
+  /** Called periodically with the number of bytes read. */
   readonly onProgress?: (bytes: number) => void;
 }
 
@@ -43,7 +43,10 @@ export function* readWindowFile(path: string, options: ReadOptions = {}): Genera
   try {
     const size = toByte ?? fstatSync(fd).size;
     let [piece, pieceAt, at, goodBytes] = [Buffer.alloc(0), 0, fromByte, fromByte];
-    /** Where `at` is in a piece that holds so many bytes from there. A new piece each time: payloads may be views of it. */
+    /**
+     * Ensures that the chunk holds `bytes` from `at`, and returns the offset of `at` in it. Each refill allocates a new
+     * chunk, because payloads may be views of the old one.
+     */
     const reach = (bytes: number): number => {
       if (at + bytes > pieceAt + piece.length) {
         [piece, pieceAt] = [Buffer.alloc(Math.max(bytes, PIECE_BYTES)), at];

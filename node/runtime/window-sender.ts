@@ -21,7 +21,7 @@ export interface WindowSenderInit {
 
 export interface WindowSender {
   view(view: DeliveryView): void;
-  /** The window is in the spool. */
+  /** Call once the window is in the spool. */
   closed(frame: WindowFrame): void;
   ack(from: NodeId, ack: AckMessage): void;
   stop(): void;
@@ -37,13 +37,13 @@ export function createWindowSender(init: WindowSenderInit): WindowSender {
   const transmit = async ({ to, header, ranges, isEntrusted }: Transmission, fresh: WindowFrame | undefined): Promise<void> => {
     const frames = fresh !== undefined && ranges[0]?.first === fresh.number ? [fresh] : [];
     if (frames.length === 0) for (const { first, last } of ranges) frames.push(...(await init.readSpool(first, last)));
-    // An oversized window stays a gap in the report, and does not hold up the others.
+    // An oversized window becomes a gap in the report, and does not block the others.
     const fitting = frames.filter(({ payload }) => payload.byteLength <= DELIVERY_BOUNDS.windowBytesMax);
     const parts = splitFrames(fitting.map((frame) => ({ ...frame, proof: init.prove(frame, isEntrusted ? to : null) })));
-    // An empty retransmission would be answered at once with the same request, without end.
+    // An empty retransmission would immediately trigger the same request again, forever.
     if (parts.length === 0 && ranges.length > 0 && !header.isFirstOffer) return;
     const final = parts.pop() ?? [];
-    // Only the last part carries the serial, because its acknowledgement must cover all of them.
+    // Only the last part carries the serial, because its acknowledgment must cover all of them.
     for (const part of parts) init.send(to, encodeDelivery({ ...header, serial: header.serial - 1, frames: part }));
     init.send(to, encodeDelivery({ ...header, frames: final }));
   };

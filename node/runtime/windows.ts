@@ -1,8 +1,9 @@
-// Closes one window a second: what the workers handed over since the last one, and the node's own health, numbered
-// without gaps and in the spool (synced) before the core hears of it (P6). A window waits a little for workers whose
-// delta is due, so that a level (active endpoints) is neither missing from one window nor twice in the next. A node's
-// `done` entry names the first window that closed after its load had stopped, so the end of a claim is not told to the
-// core while a window is being closed: that window took its samples before the end.
+// Closes one window per second from the workers' deltas and the node's health. Windows are numbered without gaps, and
+// are synced to the spool before the core learns of them (P6). A window waits briefly for late workers, so that a gauge
+// (active endpoints) is neither missing from one window nor doubled in the next.
+//
+// A node's `done` entry names the first window that closed after its load stopped. The end of a claim is therefore not
+// reported to the core while a window is being closed, because that window took its samples before the end.
 
 import type { WindowFrame } from '../core/messages.ts';
 import { LOST_PART } from '../report/lost-parts.ts';
@@ -18,11 +19,11 @@ import type { EventDraft } from './loop.ts';
 export interface WindowCloserInit {
   readonly clock: RuntimeClock;
   readonly health: HealthMonitor;
-  /** Highest number in the spool from an earlier life of this node. */
+  /** Highest window number that an earlier incarnation left in the spool. */
   readonly numberLast: number;
-  /** Swarm time of a moment of the node's own clock. */
+  /** Converts local time to swarm time. */
   readonly toSwarmMs: (nowMs: number) => number;
-  /** Series of the node itself, beside those of its workers. */
+  /** Returns the node's own series, which are added to those of its workers. */
   readonly own: (durationMs: number) => readonly Series[];
   readonly spool: (frame: WindowFrame, window: Window) => Promise<void>;
   readonly emit: (event: EventDraft) => void;
@@ -30,45 +31,42 @@ export interface WindowCloserInit {
 
 export interface WindowCloser {
   start(): void;
-  /** When the open window closes; the others follow a second apart. */
+  /** Returns when the open window closes. Later windows follow at one-second intervals. */
   dueAtMs(): number;
-  /** Closes the open window as soon as it holds a delta of every worker. */
+  /** Closes the open window as soon as it holds a delta from every worker. */
   closeEarly(): void;
   add(worker: number, delta: WorkerDelta): void;
-  /** A worker died: nothing more is due from it until it speaks again. */
+  /** Call when a worker dies. No delta is expected from it until it sends one again. */
   forget(worker: number): void;
   addError(error: ErrorCount): void;
-  /**
-   * Passes the event on when no window is being closed, so that the next one to close holds everything recorded before
-   * it.
-   */
+  /** Emits the event when no window is being closed, so that the next window to close holds everything recorded before it. */
   emitBetweenWindows(event: EventDraft): void;
   stop(): void;
 }
 
 const WINDOW_MS = 1000;
-/** A window that is closed early lasts at least this long: CPU time over less is mostly rounding. */
+/** Minimum length of a window that is closed early. CPU time over a shorter period is mostly rounding error. */
 const WINDOW_MS_MIN = 100;
-/** How long a window waits for a worker that is late: longer, and a stalled worker would delay everybody's figures. */
+/** How long a window waits for a late worker. Any longer, and a stalled worker would delay the metrics of all others. */
 const PATIENCE_MS = 400;
-/** Errors without a worker waiting for a window: deaths of workers, a handful. */
+/** Limit on pending errors that belong to no worker's delta. They come from worker deaths and are few. */
 const ERRORS_MAX = 1_000;
 
 export function createWindowCloser(init: WindowCloserInit): WindowCloser {
   const { clock } = init;
   const deltas = new Map<number, WorkerDelta>();
   /**
-   * Workers that have spoken and did not die, and their last word: a delta of each is due in every window. Who misses one
-   * keeps its last levels in it; of who stays silent nobody knows them.
+   * Live workers that have reported, each with its last delta. Every window expects a delta from each. A worker that
+   * misses one window keeps its last gauge values in it, and after that they are unknown.
    */
   const speaking = new Map<number, WorkerDelta | null>();
   let errors: ErrorCount[] = [];
-  /** What is missing for ever from the window that is open. */
+  /** Taint reasons for data that is permanently missing from the open window. */
   const lostParts = new Set<string>(init.numberLast > 0 ? [LOST_PART.node] : []);
   const waiting: EventDraft[] = [];
   let number = init.numberLast;
   let openedAtMs = 0;
-  /** Swarm time. */
+  /** End of the previous window, in swarm time. */
   let endedMs: number | null = null;
   let dueAtMs = 0;
   let state: 'idle' | 'open' | 'stopped' = 'idle';
@@ -86,7 +84,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     const lateMs = clock.nowMs() - dueAtMs;
     if (lateMs < 0) schedule(dueAtMs);
     else if (silent().length === 0) void close();
-    // When this process itself stood still, what the workers said is read in the next turn.
+    // If this process was paused, the workers' messages are read in the next event loop iteration.
     else if (lateMs >= PATIENCE_MS) void clock.turn().then(close);
     else schedule(dueAtMs + PATIENCE_MS);
   };
@@ -103,7 +101,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     openedAtMs = closedAtMs;
     number += 1;
     const health = init.health.take(closedAtMs);
-    // What a silent worker did in this second is not in it.
+    // A silent worker's samples for this second are missing from the window.
     const tainted = [...health.tainted, ...(missed.length === 0 ? [] : ['worker silent']), ...lostParts];
     lostParts.clear();
     return { number, ...span, ...merged, health: { ...health, tainted } };
@@ -114,7 +112,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
     isClosing = true;
     cancelTimer();
     const nowMs = clock.nowMs();
-    // Seconds missed in a pause are not made up: one longer window says what happened.
+    // Seconds missed during a pause are not made up. One longer window covers them.
     dueAtMs += WINDOW_MS * Math.max(1, Math.ceil((nowMs - PATIENCE_MS - dueAtMs) / WINDOW_MS));
     const window = take(nowMs);
     const frame: WindowFrame = { number: window.number, payload: encodeWindow(window) };
@@ -134,7 +132,7 @@ export function createWindowCloser(init: WindowCloserInit): WindowCloser {
       if (state !== 'idle') return;
       state = 'open';
       openedAtMs = clock.nowMs();
-      // What the process did to get up is no second of the run.
+      // Discard the startup CPU time, which is not part of the run.
       init.health.take(openedAtMs);
       dueAtMs = openedAtMs + WINDOW_MS;
       schedule(dueAtMs);

@@ -1,6 +1,6 @@
-// Starts one worker process and connects it to its node: child_process with an IPC channel. A worker must not outlive
-// its node: it exits when the channel closes, and where the machine has `setpriv` the kernel kills it with its parent
-// as well, which also holds for a worker that hangs in a loop and would never notice the closed channel.
+// Starts one worker process with an IPC channel to its node. A worker must not outlive its node, so it exits when the
+// channel closes. Where `setpriv` is available, the kernel also kills it with its parent, which covers a worker that is
+// stuck in a loop.
 
 import { spawn } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
@@ -9,16 +9,16 @@ import { killedWithParent } from '../programs/setpriv.ts';
 import type { SpawnWorker } from './components.ts';
 
 export interface WorkerProcessInit {
-  /** worker.ts, or worker.mjs beside the bundle. */
+  /** worker.ts, or worker.mjs next to the bundle. */
   readonly scriptPath: string;
-  /** Everything a worker prints goes here: it is not expected to print at all. */
+  /** File for the worker's stdout and stderr. It normally prints nothing. */
   readonly logPath: string;
   readonly runtimePath: string;
 }
 
 /**
- * V8 would let the space for young objects grow to three times 16 MB under load and keep it: half of what 2,000 phones
- * hold. Half as much costs no CPU that can be measured.
+ * Under load, V8 would grow the young generation to three times 16 MB and keep it, which is half the memory of 2,000
+ * phones. Halving it has no measurable CPU cost.
  */
 export const WORKER_FLAGS: readonly string[] = ['--max-semi-space-size=8'];
 

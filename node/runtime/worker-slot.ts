@@ -1,7 +1,6 @@
-// One place for a worker: starts its process, holds messages back until it is ready, starts it again when it dies. It
-// keeps what the process would forget: the claims it runs and the tasks it was given, so that the pool (workers.ts) can
-// give them to the successor. Restarts wait a little longer each time, so that a scenario that kills its workers at
-// once does not become a fork bomb.
+// Supervises one worker: starts its process, queues messages until it is ready, and restarts it when it dies. The slot
+// keeps the worker's claims and tasks, so that the pool (worker-pool.ts) can give them to the replacement. Restarts use
+// exponential backoff, so that a scenario that kills its workers immediately does not become a fork bomb.
 
 import { retryWaits } from '../base/retry.ts';
 import type { Claim, MeetingFacts } from '../core/messages.ts';
@@ -14,13 +13,13 @@ export type LoadMessage = Extract<ToWorker, { type: 'load' }>;
 export interface RunningLoad {
   readonly claim: Claim;
   readonly message: LoadMessage;
-  /** Ordered to stop: its end is expected, and a crash ends it for good. */
+  /** Set once a stop was requested. If the worker then crashes, the load is not restarted. */
   isStopping: boolean;
 }
 export interface RunningTask {
   readonly claim: Claim;
   readonly what: 'provision' | 'teardown';
-  /** Meetings not answered for yet. */
+  /** Meetings that have no result yet. */
   readonly meetings: Set<number>;
 }
 
@@ -28,14 +27,14 @@ export interface WorkerSlot {
   readonly index: number;
   readonly loads: Map<ClaimId, RunningLoad>;
   readonly tasks: Map<ClaimId, RunningTask>;
-  /** The load it reported last: what is lost when it dies. */
+  /** The load that it reported last, which is lost if it dies. */
   lastLoad: readonly GroupLoad[];
   readonly isReady: () => boolean;
   readonly pid: () => number;
   readonly send: (message: ToWorker) => void;
-  /** Ends the process for good. */
+  /** Ends the process without a restart. */
   readonly close: () => void;
-  /** Kills the process; it comes back as after any death. */
+  /** Kills the process, which is then restarted. */
   readonly kill: () => void;
 }
 
@@ -44,16 +43,16 @@ export interface WorkerSlotInit {
   readonly spawn: SpawnWorker;
   readonly clock: RuntimeClock;
   readonly setup: ToWorker;
-  /** What every (re)started worker must know beside its setup: meeting facts, the grant. */
+  /** Returns the state that every started or restarted worker needs after its setup: meeting facts and the grant. */
   readonly greeting: () => readonly ToWorker[];
   readonly onMessage: (slot: WorkerSlot, message: FromWorker) => void;
-  /** The process died although nobody closed it. Called before the successor starts. */
+  /** Called when the process dies unexpectedly, before the replacement starts. */
   readonly onDeath: (slot: WorkerSlot, description: string) => void;
   readonly onReady: (slot: WorkerSlot) => void;
 }
 
 const restartMs = retryWaits({ firstMs: 200, maxMs: 10_000 });
-/** A polite 'exit' is given this long before SIGKILL. */
+/** Grace period between the 'exit' message and SIGKILL. */
 const EXIT_MS_MAX = 1_000;
 
 export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
@@ -87,14 +86,14 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
     isReady = false;
     cancelTimer();
     if (isClosed) return;
-    // A worker that has never started fails the setup; one that already has load is restarted like any other.
+    // A worker that never became ready fails the setup, unless it already has load, in which case it is restarted like
+    // any other.
     if (!hasStarted && slot.loads.size === 0) {
       const message = `a worker process exited at startup (${description})${output === '' ? '' : `: ${output}`}`;
       init.onMessage(slot, { type: 'setup-failed', message });
     }
     init.onDeath(slot, description);
-    // Tasks have failed by now, loads come back through the pool: nothing that waited for this process may reach the
-    // next one.
+    // Discard queued messages: tasks have already failed, and the pool resends loads to the replacement.
     held = [];
     slot.lastLoad = [];
     deaths += 1;
@@ -124,7 +123,7 @@ export function createWorkerSlot(init: WorkerSlotInit): WorkerSlot {
   return slot;
 }
 
-/** Facts in one message; a run of tens of thousands of meetings would otherwise be one huge message. */
+/** Meeting facts per message. A run with tens of thousands of meetings would otherwise need one huge message. */
 const FACTS_PER_MESSAGE = 500;
 
 export function factMessages(facts: readonly MeetingFacts[]): ToWorker[] {

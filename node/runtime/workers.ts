@@ -1,8 +1,10 @@
-// The node's workers as one: places each claim on the worker with the least declared cost that can hold its connections,
-// starts more workers where these cannot hold them, passes on facts, grants, scale orders and stops, and answers the core. A worker that dies is the generator's failure: its endpoints are
-// counted as broken, its claims go to the successor, which starts what should be running now through the ramp limiter
-// and skips the past. A worker that does not stop in time is killed, because the owner promised to be silent by then
-// (P3).
+// Manages a node's pool of workers. It places each claim on the worker with the lowest declared cost that can hold its
+// connections, starts more workers if none can, forwards meeting facts, grants, scale commands and stops, and reports
+// results to the core.
+//
+// A worker's death is a generator failure: its endpoints count as failed, and its replacement restarts the currently
+// due sessions through the ramp limiter and skips past ones. A worker that does not stop in time is killed, because the
+// owner must generate no load after its deadline (P3).
 
 import type { Start, Stop } from '../core/events.ts';
 import type { Claim, MeetingFacts } from '../core/messages.ts';
@@ -18,13 +20,13 @@ export type WorkerDelta = Extract<FromWorker, { type: 'delta' }>;
 type SetupMessage = Extract<ToWorker, { type: 'setup' }>;
 
 export interface WorkerPoolInit {
-  /** At the start. */
+  /** Initial number of workers. */
   readonly count: number;
   readonly spawn: SpawnWorker;
   readonly clock: RuntimeClock;
   readonly setup: Omit<SetupMessage, 'type' | 'workerIndex'>;
   readonly shardOf: (shard: ShardId) => Shard;
-  /** Those that a shard's endpoints hold all the time, and how many of them one worker can. */
+  /** Returns the persistent connections of a shard's endpoints. `connectionsMax` is the limit per worker. */
   readonly connectionsOf: (shard: Shard) => number;
   readonly connectionsMax: number;
   readonly emit: (event: EventDraft) => void;
@@ -35,7 +37,7 @@ export interface WorkerPoolInit {
 }
 
 export interface WorkerPool {
-  /** Answers 'prepared' when every worker is ready, or one of them cannot be. */
+  /** Emits 'prepared' once every worker is ready or one has failed its setup. */
   prepare(claims: readonly Claim[]): void;
   provision(claim: Claim, meetings: readonly number[]): void;
   teardown(claim: Claim, facts: readonly MeetingFacts[]): void;
@@ -44,26 +46,20 @@ export interface WorkerPool {
   grant(untilMs: number): void;
   scale(scale: ScaleOrder): void;
   meetings(facts: readonly MeetingFacts[]): void;
-  /** For all workers, also those that start before it is over. */
+  /** Applies a client fault on all workers, including those that start before it ends. */
   trouble(trouble: TimedTrouble): void;
   relieve(id: string): void;
-  /** Asks every worker for a delta now. */
+  /** Requests an immediate delta from every worker. */
   flush(): void;
   pids(): number[];
   close(): void;
 }
 
-/**
- * How long after a stop's grace a worker may take to say that it stopped, before it is killed. Below Timing.stopMs,
- * which covers both.
- */
+/** Time after a stop's grace period within which a worker must confirm, or be killed. Below Timing.stopMs, which covers both. */
 const STOP_SLACK_MS = 800;
 
 const WATCH_MS = 1_000;
-/**
- * Longer than any garbage collection and any burst of starts; every second of it is a second of load that is not
- * served.
- */
+/** Longer than any garbage collection or burst of starts. It is no longer, because a hung worker generates no load meanwhile. */
 const SILENT_MS_MAX = 10_000;
 
 export const claimIdOf = (claim: Claim): ClaimId => `${claim.shard}.${claim.epoch}`;
@@ -78,7 +74,7 @@ class Pool implements WorkerPool {
   readonly #facts: MeetingFacts[] = [];
   readonly #scales: ScaleOrder[] = [];
   readonly #preparing: (readonly Claim[])[] = [];
-  /** When each worker was heard last. */
+  /** When each worker last sent a message. */
   readonly #heardMs = new Map<WorkerSlot, number>();
   #troubles: TimedTrouble[] = [];
   #cancelWatch: () => void = () => {};
@@ -115,7 +111,7 @@ class Pool implements WorkerPool {
   prepare(claims: readonly Claim[]): void {
     const { shardOf, connectionsOf, connectionsMax } = this.#init;
     const connections = claims.map(({ shard }) => connectionsOf(shardOf(shard)));
-    // A shard is not divided: one that is too large for any worker is not helped by more of them.
+    // A shard cannot be split, so more workers do not help one that is too large for any.
     const held = connections.map((count) => Math.min(count, connectionsMax));
     this.#startUpTo(Math.min(workersToHold(held, connectionsMax), claims.length));
     this.#preparing.push(claims);
@@ -130,7 +126,7 @@ class Pool implements WorkerPool {
   }
 
   teardown(claim: Claim, meetings: readonly MeetingFacts[]): void {
-    // Workers that could not be set up have made none, and would never answer.
+    // Workers that failed their setup created no meetings and would never respond.
     if (meetings.length === 0) return this.#init.emit({ type: 'torn-down', claim, meetings: [], failures: 0 });
     const slot = this.#lightest();
     const id = claimIdOf(claim);
@@ -142,11 +138,11 @@ class Pool implements WorkerPool {
     const id = claimIdOf(claim);
     const shard = this.#init.shardOf(claim.shard);
     const slot = this.#roomiest(shard);
-    // The core's rate is this node's share; each worker limits its own restarts.
+    // The core's rate is for the whole node, and each worker limits its own restarts.
     const rate = restartRatePerS / this.#slots.length;
     const message = { type: 'load', id, shard, t0Ms, fromMs, restartRatePerS: rate, scales: [...this.#scales] } as const;
     slot.loads.set(id, { claim, message, isStopping: false });
-    // A worker that is not ready gets it by `resume`.
+    // A worker that is not ready receives it from `#resume`.
     if (slot.isReady()) slot.send(message);
   }
 
@@ -213,7 +209,7 @@ class Pool implements WorkerPool {
     for (const slot of this.#slots) slot.close();
   }
 
-  /** A worker that is not ready gets facts and grants by its greeting: holding them too would repeat them. */
+  /** A worker that is not ready receives facts and grants with its initial messages, so queuing them would duplicate them. */
   #tellAll(message: ToWorker): void {
     for (const slot of this.#slots) if (slot.isReady()) slot.send(message);
   }
@@ -222,7 +218,10 @@ class Pool implements WorkerPool {
     return among.reduce((best, slot) => (costOf(slot) < costOf(best) ? slot : best));
   }
 
-  /** Of those that can hold the shard's connections too, or a new one: what a lost node left comes unforeseen. */
+  /**
+   * Returns the least loaded worker that can hold the shard's connections. Starts a new one if necessary, because a
+   * lost node's shards arrive unplanned.
+   */
   #roomiest(shard: Shard): WorkerSlot {
     const { connectionsOf, connectionsMax } = this.#init;
     const wanted = Math.min(connectionsOf(shard), connectionsMax);
@@ -298,7 +297,7 @@ class Pool implements WorkerPool {
     this.#onStopped(slot, stopping, false);
     for (const [id, task] of slot.tasks) {
       slot.tasks.delete(id);
-      const message = `the worker that was at it died (${description})`;
+      const message = `the worker that was handling it died (${description})`;
       if (task.what === 'provision') emit({ type: 'provision-failed', claim: task.claim, message });
       else emit({ type: 'torn-down', claim: task.claim, meetings: [], failures: task.meetings.size });
     }
@@ -312,21 +311,18 @@ class Pool implements WorkerPool {
     }
   }
 
-  /**
-   * A worker speaks every second; one that hangs holds endpoints that nobody serves, and is replaced like one that
-   * died.
-   */
+  /** A worker reports every second. One that hangs no longer serves its endpoints, and is replaced as if it had died. */
   #watch(): void {
     const { clock, onNote } = this.#init;
     const setMs = clock.nowMs();
     this.#cancelWatch = clock.after(WATCH_MS, () => {
       const nowMs = clock.nowMs();
-      // After a pause of this process what the workers said waits to be read: their silence is ours.
+      // After a pause of this process, the workers' messages are still unread, so their silence does not count.
       const hasPaused = nowMs - setMs > WATCH_MS * 2;
       for (const slot of this.#slots) {
         if (hasPaused || !slot.isReady() || !this.#heardMs.has(slot)) this.#heardMs.set(slot, nowMs);
         if (nowMs - (this.#heardMs.get(slot) ?? nowMs) <= SILENT_MS_MAX) continue;
-        onNote('error', `worker ${slot.index} has been silent for ${SILENT_MS_MAX / 1000} s and is killed`);
+        onNote('error', `worker ${slot.index} has been silent for ${SILENT_MS_MAX / 1000} s and is being killed`);
         slot.kill();
       }
       this.#watch();
@@ -336,13 +332,13 @@ class Pool implements WorkerPool {
   #killWhenLate(slot: WorkerSlot, ids: readonly ClaimId[], graceMs: number): void {
     this.#init.clock.after(graceMs + STOP_SLACK_MS, () => {
       if (!ids.some((id) => slot.loads.get(id)?.isStopping)) return;
-      this.#init.onNote('error', `worker ${slot.index} did not stop its endpoints in time and is killed`);
+      this.#init.onNote('error', `worker ${slot.index} did not stop its endpoints in time and is being killed`);
       slot.kill();
     });
   }
 }
 
-/** Declared cost of what a worker runs; a task counts as the smallest load. */
+/** Returns the declared cost of a worker's loads. A task counts as the smallest possible load. */
 function costOf(slot: WorkerSlot): number {
   let cost = slot.tasks.size;
   for (const { message } of slot.loads.values()) cost += message.shard.costMillicores;

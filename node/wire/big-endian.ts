@@ -1,9 +1,9 @@
-// Numbers in network order, in bytes that have no DataView: making one for a packet costs more than reading the packet.
-// The caller has seen to the bounds. Writers take numbers modulo their width and return where they ended.
+// Reads and writes big-endian integers without a DataView, because creating one per packet costs more than parsing the
+// packet. The caller checks bounds. Writers truncate values to their width and return the next offset.
 
 export const read16 = (bytes: Uint8Array, at: number): number => ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
 export const read24 = (bytes: Uint8Array, at: number): number => (read16(bytes, at) << 8) | (bytes[at + 2] as number);
-/** Signed, which keeps it a small integer for the engine; `>>> 0` gives the other. */
+/** Returns a signed value, which V8 keeps as a small integer. Apply `>>> 0` for the unsigned one. */
 export const read32 = (bytes: Uint8Array, at: number): number => (read16(bytes, at) << 16) | read16(bytes, at + 2);
 
 export function write16(bytes: Uint8Array, at: number, value: number): number {
@@ -19,5 +19,5 @@ export function write24(bytes: Uint8Array, at: number, value: number): number {
 
 export const write32 = (bytes: Uint8Array, at: number, value: number): number => write16(bytes, write16(bytes, at, value >> 16), value);
 
-/** The number with these low 16 bits that is nearest to `near`. */
+/** Returns the number with these low 16 bits that is nearest to `near`. */
 export const unwrap16 = (low: number, near: number): number => near + (((low - near) << 16) >> 16);

@@ -1,6 +1,7 @@
-// Delivery messages and batches as bytes. The first byte names the type, so a message can be routed or refused without
-// decoding it. Windows have a fixed binary layout whose decoding cost does not depend on their content, because any
-// member may send them; the other types are dag-cbor. Decoding is strict and never throws. Payloads are views of the input.
+// Encodes and decodes delivery messages and batches. The first byte is the type, so a message can be routed or rejected
+// without decoding it. Windows have a fixed binary layout whose decoding cost does not depend on their content, because
+// any member may send them; the other types are DAG-CBOR. Decoding is strict, never throws, and returns payloads as
+// views of the input.
 
 import { encode as encodeCbor } from '@ipld/dag-cbor';
 import {
@@ -26,7 +27,7 @@ const TYPES = ['windows', 'ack', 'progress', 'batches'] as const;
 const HEADER_BYTES = 1 + 1 + 8 + 8;
 /** Number, payload length and proof length. */
 const FRAME_HEADER_BYTES = 8 + 4 + 1;
-/** Bounds what decoding an acknowledgement or a progress message can cost. */
+/** Limits the cost of decoding an acknowledgment or a progress message. */
 const BYTES_MAX = { ack: 2048, progress: 512 * 1024 } as const;
 
 const tupleOf =
@@ -104,7 +105,7 @@ export function decodeBatch(bytes: Uint8Array): Batch | null {
   return groups.length > 0 && groups.every(isValid) ? { origin: row[0], seq: row[1], groups, signature: row[3] } : null;
 }
 
-/** A `batches` message of batches that are already encoded, as they are in the log. */
+/** Builds a `batches` message from batches that are already encoded, as in the log. */
 export const encodeBatches = (batches: readonly Uint8Array[]): Uint8Array => tagged('batches', batches);
 
 function encodeWindows({ serial, last, isFirstOffer, frames }: WindowsMessage): Uint8Array {

@@ -9,12 +9,12 @@ import type { NodeId, WindowFrame } from '../core/messages.ts';
 import { type Batch, type NodeWindow, type ProofKind, type Proofs, voterOf } from '../delivery/messages.ts';
 import { isSignedWith, privateKeyObject, publicKeyObject, publicKeyOfNode, SIGNATURE_BYTES } from './ed25519.ts';
 
-/** A token without a known neighbor costs up to this many hashes, which is about as much as its signature. */
+/** Verifying a token without a cached predecessor takes up to this many hashes, which costs about as much as its signature. */
 const CHAIN_LENGTH = 64;
 const TOKEN_BYTES = 16;
 /** The signature, the position in the chain, and the token. */
 export const ENTRUSTED_PROOF_BYTES = SIGNATURE_BYTES + 1 + TOKEN_BYTES;
-/** Names come from the network, so a cache starts again at this size. */
+/** Node IDs arrive from the network, so a cache is cleared at this size. */
 const CACHED_MAX = 16_384;
 
 export interface NodeKeys {
@@ -52,7 +52,7 @@ export function ed25519Keys(privateKey: Uint8Array): NodeKeys {
   };
 }
 
-/** The prefix keeps these apart from everything else that a node's key signs. */
+/** The prefix provides domain separation from everything else that a node's key signs. */
 const statement = (...parts: readonly (string | number)[]): Buffer => Buffer.from(`quilt delivery ${JSON.stringify(parts)}`);
 
 const windowStatement = (swarmId: string, { number, payload }: WindowFrame): Buffer =>
@@ -68,7 +68,7 @@ function batchStatement(swarmId: string, { origin, seq, groups }: Omit<Batch, 's
   return statement(swarmId, 'batch', origin, seq, digest.digest('hex'));
 }
 
-/** The token of the window that is `steps` earlier in the chain. */
+/** Returns the token of the window that is `steps` earlier in the chain. */
 function earlierToken(token: Buffer, steps: number): Buffer {
   let earlier = token;
   for (let step = 0; step < steps; step++) earlier = hash('sha256', earlier, 'buffer').subarray(0, TOKEN_BYTES);
@@ -82,7 +82,7 @@ export function createProver(swarmId: string, keys: NodeKeys): Prover {
     createHmac('sha256', keys.secret)
       .update(statement(swarmId, ...parts))
       .digest();
-  // Nodes renew their chains in different seconds, so that a voter does not verify all their signatures at once.
+  // Nodes renew their chains in different seconds, so that a voter does not have to verify all their signatures together.
   const phase = derive('phase')[0]! % CHAIN_LENGTH;
 
   const startChain = (aggregator: NodeId, first: number): NonNullable<typeof chain> => {
@@ -103,7 +103,7 @@ export function createProver(swarmId: string, keys: NodeKeys): Prover {
 }
 
 export function createProofs(swarmId: string, keys: NodeKeys): Proofs {
-  /** By author and aggregator, the latest link that was valid. It saves time and never changes an answer. */
+  /** The latest valid link, by author and aggregator. This cache never changes a result. */
   const verified = new Map<string, Link>();
 
   const follows = (link: Link, known: Link | undefined): boolean =>

@@ -1,23 +1,22 @@
-// Digits as telephone-events (RFC 4733): the packets that a string of digits becomes, and what a receiver makes of the
-// packets that arrive - each digit once, however many of its packets were lost, repeated or late. All packets of an
-// event carry the RTP timestamp of its beginning and a duration that grows; the last is sent three times. RTP headers
-// and timing are the caller's; nothing here waits.
+// Sends and detects DTMF digits as telephone-events (RFC 4733). All packets of an event carry the RTP timestamp of its
+// start and an increasing duration, and the final one is sent three times. The detector reports each digit once,
+// despite lost, duplicated or late packets. The caller handles RTP headers and timing.
 
 import { assert } from '../base/assert.ts';
 
 const DIGITS = '0123456789*#ABCD';
 const PAYLOAD_BYTES = 4;
-/** An event of more ticks goes on as a new segment (2.5.1.3). */
+/** A longer event continues in a new segment (section 2.5.1.3). */
 const SEGMENT_TICKS = 0xffff;
-/** The last packet of an event or segment is sent so many times (2.5.1.4). */
+/** Number of times that the final packet of an event or segment is sent (section 2.5.1.4). */
 const END_COUNT = 3;
-/** -10 dBm0, what telephones send. */
+/** -10 dBm0, the usual level of telephones. */
 const VOLUME = 10;
 
 export interface DtmfPacket {
-  /** When to send it, ms from the beginning of the first digit. */
+  /** Send time in ms, relative to the start of the first digit. */
   readonly offsetMs: number;
-  /** RTP timestamp against that of the beginning of the first digit, ticks. */
+  /** RTP timestamp in ticks, relative to the start of the first digit. */
   readonly timestampOffset: number;
   readonly marker: boolean;
   readonly payload: Uint8Array;
@@ -25,20 +24,20 @@ export interface DtmfPacket {
 
 export interface DtmfTiming {
   readonly clockRateHz: number;
-  /** How long each digit lasts, ms. */
+  /** Duration of each digit. */
   readonly durationMs: number;
-  /** Silence between digits, ms. */
+  /** Silence between digits. */
   readonly gapMs: number;
-  /** Time between packets, that of the audio, ms. */
+  /** Packet interval, the same as for the audio. */
   readonly ptimeMs: number;
 }
 
-/** Only digits 0-9 * # A-D (or a-d)? */
+/** Returns whether the text contains only 0-9, *, # and A-D (or a-d). */
 export const isDtmfDigits = (text: string): boolean => /^[0-9*#A-Da-d]*$/.test(text);
 
-/** Packets in the order to send them. `digits` as `isDtmfDigits` says. */
+/** Returns the packets in send order. `digits` must satisfy `isDtmfDigits`. */
 export function dtmfPackets(digits: string, timing: DtmfTiming): DtmfPacket[] {
-  assert(isDtmfDigits(digits), `digits of a telephone: ${digits}`);
+  assert(isDtmfDigits(digits), `invalid DTMF digits: ${digits}`);
   const packets: DtmfPacket[] = [];
   for (const [index, digit] of [...digits.toUpperCase()].entries()) {
     const startMs = index * (timing.durationMs + timing.gapMs);
@@ -52,12 +51,13 @@ function eventPackets(event: number, startMs: number, { clockRateHz, durationMs,
   const ticksOf = (ms: number): number => Math.round((ms * clockRateHz) / 1000);
   const count = Math.max(1, Math.ceil(durationMs / ptimeMs));
   const packets: DtmfPacket[] = [];
-  /** Beginning of the segment within the event. */
+  /** Start of the current segment within the event. */
   let segmentTicks = 0;
   const add = (offsetMs: number, ticks: number, isEnd: boolean, times: number): void => {
     const timestampOffset = ticksOf(startMs) + segmentTicks;
     const payload = Uint8Array.of(event, (isEnd ? 0x80 : 0) | VOLUME, ticks >> 8, ticks & 0xff);
-    // The end is repeated at the pace of the updates; a segment's end at once, because its successor follows.
+    // The final packet is repeated at the packet interval. A segment's last packet is repeated immediately, because the
+    // next segment follows.
     for (let time = 0; time < times; time++) {
       packets.push({ offsetMs: offsetMs + (isEnd ? time * ptimeMs : 0), timestampOffset, marker: packets.length === 0, payload });
     }
@@ -79,11 +79,11 @@ export interface DtmfEvent {
   /** One of 0-9 * # A-D. */
   readonly digit: string;
   readonly isEnd: boolean;
-  /** So far, ticks. */
+  /** Duration so far, in ticks. */
   readonly ticks: number;
 }
 
-/** A telephone-event payload; null: too short, or an event that is no digit (tones, flash). */
+/** Parses a telephone-event payload. Returns null if it is too short or not a digit (tones, flash). */
 export function parseDtmf(payload: Uint8Array): DtmfEvent | null {
   const digit = DIGITS[payload[0] ?? DIGITS.length];
   if (payload.length < PAYLOAD_BYTES || digit === undefined) return null;
@@ -91,23 +91,21 @@ export function parseDtmf(payload: Uint8Array): DtmfEvent | null {
 }
 
 export interface DtmfDetector {
-  /** A packet of the negotiated payload type. False: no digit's. */
+  /** Handles a packet of the negotiated payload type. Returns false if it is not a digit. */
   readonly packet: (payload: Uint8Array, timestamp: number) => boolean;
-  /** Nothing more will come of the event under way (audio went on, the stream ended): it is told if it was not. */
+  /** Ends the current event, for example when audio resumes or the stream ends, and reports it if it has not been reported. */
   readonly flush: () => void;
 }
 
-/**
- * Packets that come this much after a newer event belong to it no more: the sender began another count of timestamps.
- */
+/** A packet that is older than the current event by more than this is not late: the sender has restarted its timestamps. */
 const STALE_SECONDS_MAX = 10;
 
-/** Tells each digit once, when its end or the next event comes. */
+/** Reports each digit once, when its end or the next event arrives. */
 export function createDtmfDetector(clockRateHz: number, onDigit: (digit: string, durationMs: number) => void): DtmfDetector {
   let digit: string | null = null;
   let timestamp = 0;
   let ticks = 0;
-  /** Of segments before this one. */
+  /** Total duration of the earlier segments. */
   let ticksBefore = 0;
   let isTold = true;
 
@@ -117,7 +115,7 @@ export function createDtmfDetector(clockRateHz: number, onDigit: (digit: string,
     onDigit(digit, ((ticksBefore + ticks) * 1000) / clockRateHz);
   }
 
-  /** An event, or the next segment of the one under way. */
+  /** Begins a new event, or the next segment of the current one. */
   function begin(event: DtmfEvent, at: number): void {
     const isSegment = !isTold && event.digit === digit && (at - timestamp) >>> 0 === SEGMENT_TICKS;
     if (isSegment) ticksBefore += SEGMENT_TICKS;

@@ -1,10 +1,11 @@
-// Log entries as bytes. On the wire an entry is the dag-cbor of [content, sig], where content is itself the dag-cbor of
-// [author, seq, prev, lamport, kind, body]; the hash is the sha-256 of a domain line with wire version and swarm id,
-// then content; the signature is over the hash. So an entry of another swarm or version never verifies, and nothing is
-// re-encoded to check a hash. Decoding is strict, canonical form included: two nodes that hold one entry must relay the
-// same bytes. Decoding never throws; sealing an entry that breaks the bounds is a programmer error and does. Whether
-// the signature is the author's is asked separately, because it costs 64 µs and a caller that knows the hash already
-// need not ask.
+// Encodes, decodes and seals log entries. An entry is the DAG-CBOR of [content, sig], where content is the DAG-CBOR of
+// [author, seq, prev, lamport, kind, body]. The signature covers the SHA-256 of a domain line (wire version and swarm
+// ID) followed by the content, so an entry of another swarm or version never verifies, and checking a hash needs no
+// re-encoding.
+//
+// Decoding is strict, requires canonical form so that all nodes relay the same bytes, and never throws. Sealing an
+// entry that exceeds the limits is a programming error and throws. The signature is verified separately, because that
+// costs 64 µs and a caller that already knows the hash can skip it.
 
 import { createHash } from 'node:crypto';
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
@@ -14,36 +15,29 @@ import { type Entry, type EntryDraft, type EntryHash, WIRE_VERSION } from '../co
 import { bodyShapes, countShape, isEntryKind, nodeShape } from './entry-shapes.ts';
 import { bodyOf, wireBodyOf } from './node-role.ts';
 
-/**
- * A roster of 4,000 nodes fits. It also bounds what one author can make others store: core BOUNDS.entriesPerAuthorMax
- * times this.
- */
+/** Fits a roster of 4,000 nodes. One author can make others store at most CORE_LIMITS.entriesPerAuthorMax times this. */
 export const ENTRY_BYTES_MAX = 1024 * 1024;
-/** Decoded entries kept to be recognised, and how large one may be: 16 MB of a flood of strangers' entries at most. */
+/** Limits on the cache of decoded entries, in count and size per entry, so that a flood can fill at most 16 MB. */
 const RECENT_MAX = 4096;
 const RECENT_BYTES_MAX = 4096;
 const HASH_BYTES = 32;
 const SIGNATURE_BYTES = 64;
 
 export interface EntryCodec {
-  /** Hashes and signs; `sign` gets the 32 bytes of the hash. Same draft, same entry. */
+  /** Hashes and signs a draft, deterministically. `sign` receives the 32-byte hash. */
   seal(draft: EntryDraft, sign: (hash: Uint8Array) => Uint8Array): Entry;
   encode(entry: Entry): Uint8Array;
-  /**
-   * Problems: QUILT_ENTRY_TOO_LARGE, _MALFORMED, _UNKNOWN_KIND, _NOT_CANONICAL. The signature's length is checked, not
-   * the signature.
-   */
+  /** Problems: QUILT_ENTRY_TOO_LARGE, _MALFORMED, _UNKNOWN_KIND, _NOT_CANONICAL. Checks the signature's length but does not verify it. */
   decode(bytes: Uint8Array): Result<Entry>;
-  /** Whether its author signed it, by the given check (identity.ts: verifyByNode). */
+  /** Verifies the author's signature with the given function (verifyByNode in identity.ts). */
   isSigned(entry: Entry, verify: (author: string, hash: Uint8Array, signature: Uint8Array) => boolean): boolean;
 }
 
 export function createEntryCodec(swarmId: string): EntryCodec {
   const domain = Buffer.from(`quilt entry ${WIRE_VERSION} ${swarmId}\n`);
-  // Entries are relayed several times and stored: their bytes are kept for as long as the entry is.
+  // Entries are relayed several times and stored, so their encoding is cached for their lifetime.
   const encodedOf = new WeakMap<Entry, Uint8Array>();
-  // Copies come from several neighbours: the same bytes are the same entry, and finding it again costs a fiftieth of
-  // decoding it.
+  // Duplicates arrive from several neighbors, and a cache hit costs a fiftieth of decoding.
   const recent = new Map<string, Entry>();
   const hashOf = (content: Uint8Array): Uint8Array => createHash('sha256').update(domain).update(content).digest();
 
@@ -61,8 +55,11 @@ export function createEntryCodec(swarmId: string): EntryCodec {
       const hash = hashOf(content);
       const sealed = { ...draft, hash: Buffer.from(hash).toString('hex'), sig: sign(hash) };
       const bytes = encode(sealed);
-      assert(bytes.byteLength <= ENTRY_BYTES_MAX, `an entry of kind ${draft.kind} has ${bytes.byteLength} bytes; write it in parts`);
-      // What would be refused by everybody else must not enter our own log either.
+      assert(
+        bytes.byteLength <= ENTRY_BYTES_MAX,
+        `an entry of kind ${draft.kind} has ${bytes.byteLength} bytes; split it into several entries`,
+      );
+      // An entry that all other nodes would reject must not enter the local log either.
       assert(decodeOuter(bytes).ok, `an entry of kind ${draft.kind} is not well formed`);
       return sealed;
     },
@@ -72,7 +69,7 @@ export function createEntryCodec(swarmId: string): EntryCodec {
       const key = Buffer.from(bytes.subarray(-SIGNATURE_BYTES)).toString('latin1');
       const copy = recent.get(key);
       if (copy !== undefined && sameBytes(encode(copy), bytes)) return ok(copy);
-      // A copy: a view would keep the network chunk it came in alive for as long as the entry.
+      // Copy the bytes, because a view would keep the whole network chunk alive as long as the entry.
       const own = new Uint8Array(bytes);
       const decoded = decodeOuter(own);
       if (!decoded.ok) return decoded;
@@ -112,7 +109,8 @@ function decodeOuter(bytes: Uint8Array): Result<{ content: Uint8Array; sig: Uint
     if (!(content instanceof Uint8Array) || !(sig instanceof Uint8Array) || sig.byteLength !== SIGNATURE_BYTES) return fail(MALFORMED);
     const parts: unknown = decodeCbor(content);
     if (!isWellFormed(parts)) return fail(hasUnknownKind(parts) ? UNKNOWN_KIND : MALFORMED);
-    // The decoder takes any spelling of a value (key order, number width); the encoder has one.
+    // The decoder accepts non-canonical encodings (key order, integer width), whereas the encoder produces only the
+    // canonical one.
     const isCanonical = bytes.byteLength === outerBytes(content.byteLength) && sameBytes(encodeCbor(parts), content);
     return isCanonical ? ok({ content, sig, parts }) : fail(NOT_CANONICAL);
   } catch {
@@ -121,7 +119,7 @@ function decodeOuter(bytes: Uint8Array): Result<{ content: Uint8Array; sig: Uint
   }
 }
 
-/** Length of the canonical dag-cbor of [content, sig]: no other spelling of two byte strings is as short. */
+/** Returns the length of the canonical DAG-CBOR of [content, sig]. Every other encoding of two byte strings is longer. */
 function outerBytes(contentBytes: number): number {
   const headBytes = contentBytes < 24 ? 1 : contentBytes < 256 ? 2 : contentBytes < 65_536 ? 3 : 5;
   return 1 + headBytes + contentBytes + 2 + SIGNATURE_BYTES;
@@ -131,7 +129,7 @@ function isWellFormed(parts: unknown): parts is Content {
   if (!Array.isArray(parts) || parts.length !== 6) return false;
   const [author, seq, prev, lamport, kind, body] = parts as unknown[];
   if (!nodeShape(author) || !countShape(seq) || !countShape(lamport) || seq === 0) return false;
-  // The first entry of an author has no predecessor, every other has one.
+  // Only an author's first entry has no predecessor.
   if (!(prev instanceof Uint8Array) || prev.byteLength !== (seq === 1 ? 0 : HASH_BYTES)) return false;
   return isEntryKind(kind) && bodyShapes[kind](body);
 }
@@ -147,9 +145,9 @@ function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
 const problem = (code: Problem['code'], message: string): Problem => ({
   code,
   message,
-  hint: 'the peer is broken, hostile or of another version; the entry was refused and counted',
+  hint: 'the peer is faulty, malicious or of another version; the entry was rejected and counted',
 });
 const TOO_LARGE = problem('QUILT_ENTRY_TOO_LARGE', `a log entry is larger than ${ENTRY_BYTES_MAX} bytes`);
-const MALFORMED = problem('QUILT_ENTRY_MALFORMED', 'a log entry is not what its kind requires');
-const UNKNOWN_KIND = problem('QUILT_ENTRY_UNKNOWN_KIND', 'a log entry is of a kind that this version does not know');
+const MALFORMED = problem('QUILT_ENTRY_MALFORMED', 'a log entry does not match the format of its kind');
+const UNKNOWN_KIND = problem('QUILT_ENTRY_UNKNOWN_KIND', 'a log entry has a kind that this version does not know');
 const NOT_CANONICAL = problem('QUILT_ENTRY_NOT_CANONICAL', 'a log entry is not in canonical dag-cbor');

@@ -1,6 +1,6 @@
-// The shape of every entry body and direct message of the wire format (node/core/messages.ts gives the types and
-// meanings). Bounds here only keep memory and nonsense out; whether an entry makes sense in the log is the core's to
-// judge.
+// Structural validators for every entry body of the wire format. node/core/messages.ts defines the types and their
+// meanings. The limits here only guard against excessive memory use and malformed data; the core decides whether an
+// entry is valid in the log.
 
 import { EXIT } from '../base/errors.ts';
 import { BOUNDS } from '../core/config.ts';
@@ -36,12 +36,12 @@ import {
 } from './shape-check.ts';
 
 /**
- * Counters that the core adds one to: half of the safe range, so that no peer can push one to where adding stops
- * working.
+ * Counters that the core increments. Limited to half of the safe integer range, so that no peer can push one to where
+ * increments are lost.
  */
 export const countShape = integerOf(0, 2 ** 52);
 export const nodeShape = textOf(128);
-/** Members of a roster, claims of a node, keys of a version vector; core BOUNDS.authorsMax nodes fit. */
+/** Limit on roster members, a node's claims, and version vector keys. Fits CORE_LIMITS.authorsMax nodes. */
 const LIST_MAX = 100_000;
 
 const nameShape = textOf(256);
@@ -58,7 +58,7 @@ const capabilitiesShape = fields<Capabilities>({
   labels: recordOf(nameShape, 64),
 });
 
-/** A record, so that a reason added to messages.ts does not compile until it stands here. */
+/** A record, so that a reason added to messages.ts does not compile until it is listed here. */
 const END_REASONS: Readonly<Record<EndReason, true>> = {
   completed: true,
   stopped: true,
@@ -92,7 +92,7 @@ const manifestShape = fields<Manifest>({
   submittedWallMs: numberShape,
 });
 
-/** The order itself must match the kind of entry that carries it. */
+/** The command's type must match the kind of the entry that carries it. */
 const signed = (order: Shape): Shape => fields<SignedOrder>({ order, signature: bytesOf(64, 64) });
 const orders = {
   manifest: fields({ order: oneOf('manifest'), manifest: manifestShape }),

@@ -1,13 +1,14 @@
-// G.711: 16-bit samples to and from the 8 bits of mu-law (PCMU) and A-law (PCMA). The Recommendation's 14 and 13 bits
-// stand left-aligned in 16, so that its decoder values appear here times 4 and times 8. Decoding is exact; encoding
-// takes the segment the sample lies in, as all encoders do that shift. Sampling rate and packets are the caller's.
+// G.711 codec: converts 16-bit samples to and from 8-bit mu-law (PCMU) and A-law (PCMA). The Recommendation's 14-bit
+// and 13-bit values are left-aligned in 16 bits, so its decoder outputs appear here multiplied by 4 and 8. Decoding is
+// exact, and encoding truncates within the sample's segment, as all shift-based encoders do. The caller handles
+// sampling rate and packetization.
 
 export type G711Law = 'PCMU' | 'PCMA';
 
-/** Added to a magnitude so that the segments of mu-law begin at powers of two. */
+/** Added to a magnitude so that the mu-law segments begin at powers of two. */
 const MULAW_BIAS = 0x84;
 const MULAW_CLIP = 32_635;
-/** On the wire every second bit of A-law is inverted. */
+/** A-law inverts every other bit on the wire. */
 const ALAW_MASK = 0x55;
 
 function encodeMulaw(sample: number): number {

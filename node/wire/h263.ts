@@ -1,20 +1,19 @@
-// Synthetic H.263 pictures as RTP payloads (RFC 2190, mode A). Each packet begins with the start code of the picture or
-// of a group of blocks, so that a bridge that switches on intra pictures finds them; what follows is a pattern that no
-// decoder makes a picture of.
+// Generates synthetic H.263 frames as RTP payloads (RFC 2190, mode A). Each packet begins with a picture or GOB start
+// code, so that a bridge that switches on intra frames can find them. The rest is filler and cannot be decoded.
 
 const CIF = 3;
 const CIF_GROUPS = 18;
 const QUANTIZER = 10;
 const MODE_A_BYTES = 4;
-/** The picture's header, filled up to whole bytes; that of a group of blocks is shorter. */
+/** Size of the picture header, padded to whole bytes. A GOB header is shorter. */
 const HEADER_BYTES = 7;
-/** Has no run of zeros that could be taken for a start code. */
+/** Contains no run of zeros that could be mistaken for a start code. */
 const FILLER = 0x55;
 
 export interface H263Picture {
   readonly isKeyframe: boolean;
   readonly frameNumber: number;
-  /** Of the bit stream; it is never shorter than its headers. */
+  /** Size of the bit stream. The result is never smaller than its headers. */
   readonly bytes: number;
 }
 
@@ -26,7 +25,7 @@ export function h263Payloads({ isKeyframe, frameNumber, bytes }: H263Picture, pa
   const picture = [0, 0, 0x80 | (reference >> 6), ((reference << 2) & 0xff) | 2, (CIF << 2) | (inter << 1), QUANTIZER, FILLER >> 2];
   return Array.from({ length: count }, (_, index) => {
     const payload = new Uint8Array(MODE_A_BYTES + Math.max(HEADER_BYTES, Math.floor((bytes + index) / count))).fill(FILLER);
-    // H.263, 5.2: start code, number, frame id, quantizer.
+    // H.263, 5.2: start code, group number, frame ID, quantizer.
     const group = [0, 0, 0x80 | (Math.min(index, CIF_GROUPS - 1) << 2) | inter, QUANTIZER << 3];
     payload.set([0, (CIF << 5) | (inter << 4), 0, 0, ...(index === 0 ? picture : group)]);
     return payload;

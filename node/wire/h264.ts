@@ -1,7 +1,7 @@
-// H.264 for receivers that forward, count or dissect but never watch: frames of a wanted size that begin like real ones
-// (parameter sets and slice headers of a 640x480 baseline stream) and are filled with a pattern, and their packets as
-// RFC 6184 has them in packetization-mode 1: parameter sets together in a STAP-A, small NAL units by themselves, large
-// ones in FU-A fragments. The last packet of a frame carries the marker.
+// Generates synthetic H.264 for receivers that forward, count or dissect video but never decode it. Frames have the
+// requested size, begin with valid parameter sets and slice headers (640x480 baseline), and are filled with a pattern.
+// They are packetized per RFC 6184, packetization-mode 1: parameter sets in one STAP-A, small NAL units singly, and
+// large ones as FU-A fragments. The last packet of a frame carries the marker bit.
 
 const NAL_HEADER_BYTES = 1;
 const FU_HEADER_BYTES = 2;
@@ -19,8 +19,8 @@ const IDR_SLICE = Uint8Array.of(0x65, 0x88, 0x84, 0xff);
 const H264_FRAME_BYTES_MIN = SPS.length + PPS.length + IDR_SLICE.length + 1;
 
 /**
- * NAL units of a frame, `bytes` long together (at least 18). `frameNumber` counts from the last keyframe, which has
- * parameter sets and an IDR slice.
+ * Returns the NAL units of a frame, `bytes` long in total (at least 18). `frameNumber` counts from the last keyframe,
+ * which has parameter sets and an IDR slice.
  */
 export function h264Frame({ isKeyframe, frameNumber, bytes }: { isKeyframe: boolean; frameNumber: number; bytes: number }): Uint8Array[] {
   const wanted = Math.max(bytes, H264_FRAME_BYTES_MIN);
@@ -30,14 +30,14 @@ export function h264Frame({ isKeyframe, frameNumber, bytes }: { isKeyframe: bool
   return [slice(Uint8Array.of(0x41, 0x9a | (number >> 3), ((number & 7) << 5) | 0x03), wanted)];
 }
 
-/** Never two zero bytes in a row: no start code is imitated, so nothing needs escaping. */
+/** The filler never has two consecutive zero bytes, so it needs no emulation prevention. */
 function slice(header: Uint8Array, bytes: number): Uint8Array {
   const nal = new Uint8Array(bytes);
   for (let index = 0; index < bytes; index++) nal[index] = header[index] ?? 1 + ((index * 73) % 255);
   return nal;
 }
 
-/** RTP payloads of a frame's NAL units, none longer than `payloadBytesMax` (at least 64). */
+/** Returns the RTP payloads for a frame's NAL units, each at most `payloadBytesMax` (at least 64). */
 export function h264Payloads(nals: readonly Uint8Array[], payloadBytesMax: number): Uint8Array[] {
   const payloads: Uint8Array[] = [];
   for (let index = 0; index < nals.length; ) {
@@ -53,7 +53,7 @@ export function h264Payloads(nals: readonly Uint8Array[], payloadBytesMax: numbe
 
 const isParameterSet = (nal: Uint8Array): boolean => ((nal[0] as number) & 0x1f) === 7 || ((nal[0] as number) & 0x1f) === 8;
 
-/** How many units from `from` on go into one STAP-A: parameter sets that fit; 1 for anything else. */
+/** Returns how many units from `from` go into one packet: as many parameter sets as fit in a STAP-A, otherwise 1. */
 function aggregated(nals: readonly Uint8Array[], from: number, payloadBytesMax: number): number {
   let bytes = NAL_HEADER_BYTES;
   let until = from;
@@ -64,7 +64,7 @@ function aggregated(nals: readonly Uint8Array[], from: number, payloadBytesMax: 
   return Math.max(1, until - from);
 }
 
-/** RFC 6184, 5.7.1: the highest NRI of what is inside, then each unit after its length. */
+/** RFC 6184, 5.7.1: the highest NRI of the contained units, then each unit prefixed with its length. */
 function stapA(nals: readonly Uint8Array[]): Uint8Array {
   const payload = new Uint8Array(nals.reduce((sum, nal) => sum + 2 + nal.length, NAL_HEADER_BYTES));
   payload[0] = STAP_A | Math.max(...nals.map((nal) => (nal[0] as number) & 0x60));
@@ -78,7 +78,7 @@ function stapA(nals: readonly Uint8Array[]): Uint8Array {
   return payload;
 }
 
-/** RFC 6184, 5.8: the unit's header goes into the FU indicator and header; the rest is cut into nearly equal parts. */
+/** RFC 6184, 5.8: the NAL header goes into the FU indicator and FU header, and the rest is split into nearly equal parts. */
 function fragments(nal: Uint8Array, payloadBytesMax: number): Uint8Array[] {
   const header = nal[0] as number;
   const rest = nal.length - NAL_HEADER_BYTES;

@@ -1,24 +1,24 @@
-// HTTP/1.1 on the client's side, without I/O (RFC 9112): request heads as text, and answers out of bytes that come in
-// any pieces. Only the framing is looked at while bytes arrive - status, length, chunks, whether the connection lasts;
-// header fields stay one text until somebody asks for them, because most load never does. Hostile bytes end as a
-// problem in words. Requests are one at a time: no pipelining, no upgrades.
+// Client-side HTTP/1.1 codec without I/O (RFC 9112): serializes request heads and parses responses incrementally. Only
+// the framing (status, length, chunks, keep-alive) is parsed eagerly; header fields are parsed on demand, because most
+// load tests never read them. Malformed input produces an error message instead of an exception. There is no
+// pipelining, and the parser rejects upgrades.
 
-/** Told about one answer. Bytes are only valid during the call. */
+/** Receives the parts of one response. Bytes are valid only during the call. */
 export interface AnswerSink {
   readonly onHead: (status: number, fields: AnswerFields) => void;
   readonly onData: (bytes: Buffer) => void;
-  /** `isKept`: the connection can carry another request. */
+  /** `isReusable` is true if the connection can carry another request. */
   readonly onEnd: (isKept: boolean) => void;
 }
 
 export interface AnswerFields {
-  /** Lower-case names; repeated fields joined by ', ', set-cookie as a list. */
+  /** Returns the fields with lower-case names. Repeated fields are joined with ', ', except set-cookie, which is a list. */
   readonly all: () => Record<string, string | string[]>;
-  /** From Keep-Alive: how long the server will hold the idle connection, ms; Infinity when it does not say. */
+  /** How long the server keeps an idle connection, from Keep-Alive. Infinity if unspecified. */
   readonly idleMsMax: number;
 }
 
-/** What follows the head. */
+/** How the body is delimited. */
 type Framing =
   | { readonly kind: 'none' }
   | { readonly kind: 'length'; readonly bytes: number }
@@ -28,12 +28,12 @@ type Framing =
 interface Head {
   readonly status: number;
   readonly framing: Framing;
-  /** Whether the connection may go on, unless its end ends the answer. */
+  /** Whether the connection can be reused, unless the body is delimited by its closing. */
   readonly isKept: boolean;
   readonly fields: AnswerFields;
 }
 
-/** Larger heads are no web service's; the bound keeps a hostile one from filling the memory. */
+/** No real service sends larger heads. The limit keeps a malicious one from exhausting memory. */
 export const HEAD_BYTES_MAX = 64 * 1024;
 const CHUNK_LINE_BYTES_MAX = 1024;
 
@@ -44,7 +44,7 @@ const TRANSFER_ENCODING = /\r\ntransfer-encoding:[ \t]*([^\r\n]*)/i;
 const CONNECTION = /\r\nconnection:[ \t]*([^\r\n]*)/i;
 const IDLE_TIMEOUT = /\r\nkeep-alive:[^\r\n]*timeout=(\d{1,6})/i;
 
-/** `head` ends with its last field's line end. A problem in words when it is no head of an answer. */
+/** Parses a response head that ends with its last field's line ending. Returns an error message if it is invalid. */
 function parseHead(head: string): Head | string {
   const statusLine = STATUS_LINE.exec(head);
   if (statusLine === null) return `not an HTTP/1 response: ${JSON.stringify(head.slice(0, 60))}`;
@@ -59,15 +59,15 @@ function parseHead(head: string): Head | string {
 }
 
 /**
- * RFC 9112 section 6.3, as far as the fields decide: chunked wins over a length, a length over the end of the
- * connection.
+ * RFC 9112 section 6.3, as far as the fields determine it: chunked takes precedence over a length, and a length over
+ * reading until close.
  */
 function framingOf(head: string): Framing | string {
   const coding = TRANSFER_ENCODING.exec(head)?.[1];
   if (coding !== undefined) return /(^|,)\s*chunked\s*$/i.test(coding) ? { kind: 'chunked' } : { kind: 'until-close' };
   const length = CONTENT_LENGTH.exec(head)?.[1]?.trim();
   if (length === undefined) return { kind: 'until-close' };
-  if (!/^\d{1,15}$/.test(length)) return `not a content-length: ${length.slice(0, 40)}`;
+  if (!/^\d{1,15}$/.test(length)) return `invalid content-length: ${length.slice(0, 40)}`;
   return { kind: 'length', bytes: Number(length) };
 }
 
@@ -85,22 +85,22 @@ function fieldsOf(head: string): Record<string, string | string[]> {
   return fields;
 }
 
-/** Bytes as UTF-8 where they are that, as servers write it today; else as Latin-1, as the first ones did. */
+/** Decodes a field value as UTF-8 if it is valid UTF-8, and otherwise as Latin-1, the historical encoding. */
 export function fieldText(latin1: string): string {
   if (!/[\x80-\xff]/.test(latin1)) return latin1;
   const text = Buffer.from(latin1, 'latin1').toString('utf8');
   return text.includes('\ufffd') ? latin1 : text;
 }
 
-/** The head of the answer to a request that asks for another protocol; what follows it is that protocol's. */
+/** The head of the response to an upgrade request. The bytes after it belong to the new protocol. */
 export interface UpgradeAnswer {
   readonly status: number;
   readonly fields: AnswerFields;
-  /** Bytes of the head. */
+  /** Length of the head in bytes. */
   readonly length: number;
 }
 
-/** Null while its end has not come, and a problem in words when it never will be one. */
+/** Parses an upgrade response. Returns null while it is incomplete, and an error message if it is invalid. */
 export function upgradeAnswer(bytes: Buffer): UpgradeAnswer | string | null {
   const end = bytes.indexOf(HEAD_END);
   if (end === -1) return unfinishedHead(bytes);
@@ -108,20 +108,20 @@ export function upgradeAnswer(bytes: Buffer): UpgradeAnswer | string | null {
   return typeof head === 'string' ? head : { status: head.status, fields: head.fields, length: end + HEAD_END.length };
 }
 
-/** What cannot become a head is refused now: a target that talks rubbish and then waits must not look as if it hung. */
+/** Rejects bytes that cannot become a valid head, so that a target that sends garbage and then waits is not reported as a timeout. */
 function unfinishedHead(bytes: Buffer): string | null {
-  if (bytes.length > HEAD_BYTES_MAX) return `a head of more than ${HEAD_BYTES_MAX} bytes`;
+  if (bytes.length > HEAD_BYTES_MAX) return `response head larger than ${HEAD_BYTES_MAX} bytes`;
   if ('HTTP/1.'.startsWith(bytes.toString('latin1', 0, 7))) return null;
   return `not an HTTP/1 response: ${JSON.stringify(bytes.toString('latin1', 0, 60))}`;
 }
 
 interface BareHead {
   readonly length: number;
-  /** With the carriage returns. */
+  /** The head with CRLF line endings. */
   readonly text: string;
 }
 
-/** A head whose lines end without carriage returns (RFC 9112, 2.2); undefined when it is none, or more is to come. */
+/** Finds a head with bare LF line endings (RFC 9112, 2.2). Returns undefined if it uses CRLF or is incomplete. */
 function bareHead(bytes: Buffer): BareHead | undefined {
   const lineEnd = bytes.indexOf(0x0a);
   if (lineEnd <= 0 || bytes[lineEnd - 1] === 0x0d) return undefined;
@@ -133,16 +133,16 @@ function bareHead(bytes: Buffer): BareHead | undefined {
 
 type State = 'idle' | 'head' | 'length' | 'until-close' | 'chunk-line' | 'chunk-data' | 'chunk-end' | 'trailer';
 
-/** One connection's answers, one after the other. After a problem it is of no more use. */
+/** Parses the successive responses of one connection. It cannot be used after an error. */
 export class AnswerParser {
   readonly #sink: AnswerSink;
   #state: State = 'idle';
   #isBodiless = false;
   #head: Head | null = null;
   #bytesLeft = 0;
-  /** The beginning of a head or line whose end has not come yet. */
+  /** The start of an incomplete head or line. */
   #partial: Buffer | null = null;
-  /** The last head seen: services answer the same one many times within a second, until their Date moves on. */
+  /** Cache of the last head. Services repeat the same head until their Date field changes. */
   #knownText = '';
   #known: Head | null = null;
 
@@ -150,14 +150,14 @@ export class AnswerParser {
     this.#sink = sink;
   }
 
-  /** A request was sent: an answer may come. */
+  /** Call after sending a request. */
   expect(method: string): void {
     this.#state = 'head';
     this.#isBodiless = method === 'HEAD';
     this.#partial = null;
   }
 
-  /** Null, or what is wrong with the bytes. The chunk may be overwritten after the call. */
+  /** Returns an error message, or null. The caller may overwrite the chunk afterward. */
   feed(chunk: Buffer): string | null {
     let rest: Buffer | null = chunk;
     while (rest !== null && rest.length > 0) {
@@ -168,7 +168,7 @@ export class AnswerParser {
     return null;
   }
 
-  /** The peer closed its side: null when that was the end of an answer or nothing was expected. */
+  /** Call when the peer closes its side. Returns null if that ends a response or none was expected, otherwise an error message. */
   finish(): string | null {
     if (this.#state === 'idle') return null;
     if (this.#state !== 'until-close') return 'closed before the response was complete';
@@ -176,7 +176,7 @@ export class AnswerParser {
     return null;
   }
 
-  /** Takes what the state can use; answers what is left over, null when all was taken, or a problem. */
+  /** Consumes the bytes that the current state needs. Returns the remainder, null if all were consumed, or an error message. */
   #step(bytes: Buffer): Buffer | string | null {
     switch (this.#state) {
       case 'idle':
@@ -218,7 +218,7 @@ export class AnswerParser {
   #taken(head: Head, rest: Buffer): Buffer | string {
     this.#partial = null;
     if (head.status === 101) return 'an upgrade that was not requested';
-    // 1xx come before the answer and end with their head.
+    // 1xx responses precede the final response and have no body.
     if (head.status >= 200) this.#begin(head);
     return rest;
   }
@@ -252,8 +252,8 @@ export class AnswerParser {
     const end = bytes.indexOf(0x0a);
     const part = end === -1 ? bytes : bytes.subarray(0, end);
     const line = this.#partial === null ? part : Buffer.concat([this.#partial, part]);
-    // Trailers are fields, and as long as those.
-    if (line.length > (this.#state === 'trailer' ? HEAD_BYTES_MAX : CHUNK_LINE_BYTES_MAX)) return 'a chunk line that does not end';
+    // Trailers are fields and have the same size limit as the head.
+    if (line.length > (this.#state === 'trailer' ? HEAD_BYTES_MAX : CHUNK_LINE_BYTES_MAX)) return 'chunk line too long';
     if (end === -1) {
       this.#partial = Buffer.from(line);
       return null;
@@ -265,13 +265,13 @@ export class AnswerParser {
 
   #judgeLine(line: string): string | null {
     if (this.#state === 'chunk-end') {
-      if (line !== '') return 'a chunk longer than it said';
+      if (line !== '') return 'chunk longer than its declared size';
       this.#state = 'chunk-line';
     } else if (this.#state === 'trailer') {
       if (line === '') this.#end();
     } else {
       const size = /^([0-9a-f]{1,12})[ \t]*(;.*)?$/i.exec(line)?.[1];
-      if (size === undefined) return `not a chunk size: ${JSON.stringify(line.slice(0, 40))}`;
+      if (size === undefined) return `invalid chunk size: ${JSON.stringify(line.slice(0, 40))}`;
       this.#bytesLeft = Number.parseInt(size, 16);
       this.#state = this.#bytesLeft === 0 ? 'trailer' : 'chunk-data';
     }
@@ -286,16 +286,16 @@ export class AnswerParser {
   }
 }
 
-/** Line ends would let a captured value write header fields of its own. */
+/** Line endings would allow header injection through a captured value. */
 const UNSENDABLE = /[\x00-\x08\x0a-\x1f\x7f]/;
 
-/** The first field that cannot be sent, for messages; undefined when all can. */
+/** Returns the name of the first field whose value cannot be sent, or undefined. */
 export function unsendableField(fields: readonly string[]): string | undefined {
   for (let index = 0; index < fields.length; index += 2) if (UNSENDABLE.test(fields[index + 1] as string)) return fields[index];
   return undefined;
 }
 
-/** UTF-8, as curl and servers' frameworks have it, in the text of bytes that heads are written as. */
+/** Encodes a value as UTF-8, as curl and server frameworks do, in the one-character-per-byte form that heads are written in. */
 export const bytesOf = (value: string): string => (/[^\x00-\x7f]/.test(value) ? Buffer.from(value, 'utf8').toString('latin1') : value);
 
 export interface RequestHead {
@@ -304,15 +304,15 @@ export interface RequestHead {
   readonly path: string;
   /** host[:port]. */
   readonly host: string;
-  /** Names and values alternately. */
+  /** Alternating names and values. */
   readonly fields: readonly string[];
-  /** Bytes of the body; null when there is none. */
+  /** Size of the body, or null if there is none. */
   readonly bodyBytes: number | null;
 }
 
 const NEEDS_LENGTH: ReadonlySet<string> = new Set(['POST', 'PUT', 'PATCH']);
 
-/** The head as it goes out, a character a byte; null when a value cannot be sent. */
+/** Serializes a request head, one character per byte. Returns null if a value cannot be sent. */
 export function requestHead({ method, path, host, fields, bodyBytes }: RequestHead): string | null {
   let head = `${method} ${path} HTTP/1.1\r\n`;
   let isHostGiven = false;
@@ -321,7 +321,7 @@ export function requestHead({ method, path, host, fields, bodyBytes }: RequestHe
     const value = fields[index + 1] as string;
     if (UNSENDABLE.test(value)) return null;
     isHostGiven ||= name === 'host';
-    // The body's length is known here and nowhere better.
+    // Content-Length is always computed from the actual body.
     if (name !== 'content-length') head += `${name}: ${bytesOf(value)}\r\n`;
   }
   if (!isHostGiven) head += `host: ${host}\r\n`;

@@ -1,7 +1,7 @@
-// From when to when a piece of media plays, by the time stamps within it: MPEG transport streams (ISO 13818-1) and
-// fragmented MP4 (ISO 14496-12). Nothing is decoded, and of everything else only the length is read.
+// Reads the time range of a media segment from its timestamps, for MPEG transport streams (ISO 13818-1) and fragmented
+// MP4 (ISO 14496-12). It decodes no media, and skips all other data by length.
 
-/** On the stream's own clock, which begins anywhere. */
+/** Times on the stream's clock, whose origin is arbitrary. */
 export interface MediaTimes {
   readonly fromS: number;
   readonly toS: number;
@@ -12,13 +12,16 @@ const SYNC = 0x47;
 const TICKS_PER_S = 90_000;
 const WRAP_TICKS = 2 ** 33;
 
-/** What is wrong with the bytes, in words, when they are neither. `scales`: what scalesIn() found in the section before. */
+/**
+ * Returns the time range, or an error message if the bytes are in neither format. `scales` comes from parseTimescales()
+ * on the initialization section.
+ */
 export function mediaTimes(bytes: Uint8Array, scales: ReadonlyMap<number, number>): MediaTimes | string {
   if (bytes.length === 0) return 'nothing';
   return bytes[0] === SYNC ? transportTimes(bytes) : fragmentTimes(bytes, scales);
 }
 
-/** Sound without a container begins with an ID3 tag (RFC 8216, 3.4). Its times are not read. */
+/** Packed audio, which has no container, begins with an ID3 tag (RFC 8216, 3.4). Its times are not read. */
 export const isPackedAudio = (bytes: Uint8Array): boolean => String.fromCharCode(...bytes.subarray(0, 3)) === 'ID3';
 
 function transportTimes(bytes: Uint8Array): MediaTimes | string {
@@ -37,12 +40,12 @@ function transportTimes(bytes: Uint8Array): MediaTimes | string {
     if (known === undefined) stamps.set(stream, [stamp]);
     else known.push(stamp);
   }
-  // Pictures, where there are any: their stream has the highest id.
+  // Prefer video, whose stream has the highest ID.
   const stream = Math.max(...stamps.keys());
-  return stamps.size === 0 ? 'no time stamps' : spanOf(stamps.get(stream) ?? []);
+  return stamps.size === 0 ? 'no timestamps' : spanOf(stamps.get(stream) ?? []);
 }
 
-/** Presentation time of a packet of sound or pictures that begins here; null when none does. */
+/** Returns the PTS of an audio or video PES packet that starts here, or null. */
 function stampAt(bytes: Uint8Array, at: number): number | null {
   const stream = bytes[at + 3] as number;
   const isMedia = bytes[at] === 0 && bytes[at + 1] === 0 && bytes[at + 2] === 1 && stream >= 0xc0 && stream <= 0xef;
@@ -53,7 +56,7 @@ function stampAt(bytes: Uint8Array, at: number): number | null {
 
 function spanOf(stamps: readonly number[]): MediaTimes {
   const [first = 0] = stamps;
-  // Pictures are stored in another order than shown, and the clock begins anew every 26 hours.
+  // Frames are not stored in presentation order, and the clock wraps every 26 hours.
   const since = stamps.map((stamp) => {
     const by = stamp - first;
     return by > WRAP_TICKS / 2 ? by - WRAP_TICKS : by < -WRAP_TICKS / 2 ? by + WRAP_TICKS : by;
@@ -69,7 +72,7 @@ interface Box {
   readonly bytes: DataView;
 }
 
-/** Ends without a word where the bytes do. */
+/** Stops silently at a truncated box. */
 function* boxesIn(view: DataView): Generator<Box> {
   for (let at = 0; at + 8 <= view.byteLength; ) {
     const short = view.getUint32(at);
@@ -88,7 +91,7 @@ const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes
 const within = (view: DataView, type: string): DataView[] => [...boxesIn(view)].filter((box) => box.type === type).map((box) => box.bytes);
 const first = (view: DataView | undefined, type: string): DataView | undefined => (view === undefined ? undefined : within(view, type)[0]);
 
-/** Ticks a second by track, out of an initialization section. */
+/** Returns the timescale (ticks per second) of each track in an initialization section. */
 export function scalesIn(bytes: Uint8Array): Map<number, number> {
   const scales = new Map<number, number>();
   for (const movie of within(viewOf(bytes), 'moov')) {
@@ -96,7 +99,7 @@ export function scalesIn(bytes: Uint8Array): Map<number, number> {
       const header = first(track, 'tkhd');
       const media = first(first(track, 'mdia'), 'mdhd');
       if (header === undefined || media === undefined || header.byteLength < 24 || media.byteLength < 24) continue;
-      // Version 1 has times of eight bytes before what is looked for.
+      // Version 1 has 64-bit times before the wanted field.
       scales.set(header.getUint32(header.getUint8(0) === 1 ? 20 : 12), media.getUint32(media.getUint8(0) === 1 ? 20 : 12));
     }
   }
@@ -113,9 +116,7 @@ function fragmentTimes(bytes: Uint8Array, scales: ReadonlyMap<number, number>): 
       spans.set(span.track, { fromS: before?.fromS ?? span.fromS, toS: span.toS });
     }
   }
-  return spans.size === 0
-    ? 'neither a transport stream nor fragments of MP4 with known tracks'
-    : (spans.values().next().value as MediaTimes);
+  return spans.size === 0 ? 'neither a transport stream nor fragmented MP4 with known tracks' : (spans.values().next().value as MediaTimes);
 }
 
 function trackTimes(track: DataView, scales: ReadonlyMap<number, number>): (MediaTimes & { readonly track: number }) | null {
@@ -131,7 +132,7 @@ function trackTimes(track: DataView, scales: ReadonlyMap<number, number>): (Medi
   return { track: id, fromS: from / scale, toS: (from + ticks) / scale };
 }
 
-/** Of a sample that says nothing itself. */
+/** Returns the default sample duration. */
 function usualTicks(header: DataView): number {
   const flags = header.getUint32(0) & 0xffffff;
   const at = 8 + ((flags & 1) !== 0 ? 8 : 0) + ((flags & 2) !== 0 ? 4 : 0);

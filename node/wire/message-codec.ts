@@ -1,7 +1,7 @@
-// Gossip and direct messages as bytes: a dag-cbor map {v, type, ...} with the fields of node/core/messages.ts, entries
-// within as their own bytes (entry-codec.ts). Strict like the entries, with one difference: a bad entry among good ones
-// is left out and counted instead of spoiling the message, so that one hostile author cannot stop anti-entropy between
-// two honest nodes. Decoding never throws.
+// Encodes and decodes gossip and direct messages as a DAG-CBOR map {v, type, ...} with the fields of
+// node/core/messages.ts. Log entries are embedded in their own encoding (entry-codec.ts). Decoding is strict and never
+// throws, but an invalid entry is skipped and counted instead of invalidating the message, so that one malicious author
+// cannot block anti-entropy between two honest nodes.
 
 import { decode as decodeCbor, encode as encodeCbor } from '@ipld/dag-cbor';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
@@ -10,7 +10,7 @@ import { ENTRY_BYTES_MAX, type EntryCodec } from './entry-codec.ts';
 import { countShape, decisionShape } from './entry-shapes.ts';
 import { bytesOf, fields, flagShape, listOf, nullOr, numberShape, oneOf, recordOf, type Shape } from './shape-check.ts';
 
-/** Decoded, with the number of entries that were refused. Signatures are not checked yet. */
+/** A decoded message and the number of entries rejected. Signatures are not yet verified. */
 export interface Decoded<T> {
   readonly message: T;
   readonly refusedEntries: number;
@@ -23,18 +23,18 @@ export interface MessageCodec {
   decodeGossip(bytes: Uint8Array): Result<Decoded<Gossip>>;
   decodeMessage(bytes: Uint8Array): Result<Decoded<Message>>;
   /**
-   * As many `entries` messages (gossip and direct look the same) as needed to keep each below `bytesMax`; a single
-   * entry always gets through.
+   * Splits entries into as many `entries` messages as needed to keep each below `bytesMax`, with at least one entry in
+   * each. Gossip and direct messages have the same encoding.
    */
   encodeEntries(entries: readonly Entry[], bytesMax: number): Uint8Array[];
 }
 
-/** Their signatures are checked in one go, which holds the loop for a tenth of a second at most. */
+/** A message's signatures are verified without yielding, so this limit blocks the loop for at most 100 ms. */
 const entriesShape = listOf(bytesOf(1, ENTRY_BYTES_MAX), 1000);
 const vectorShape = recordOf(countShape, 10_000);
 const version = oneOf(WIRE_VERSION);
 
-/** The fields of one type, all of them: one added to messages.ts does not compile until its shape is written. */
+/** Requires a validator for every field of a type, so that a field added to messages.ts does not compile until it has one. */
 type FieldsOf<U extends { type: string }, T extends U['type']> = {
   readonly [K in Exclude<keyof Extract<U, { type: T }>, 'type'>]-?: Shape;
 };
@@ -75,7 +75,7 @@ export function createMessageCodec(entryCodec: EntryCodec): MessageCodec {
   const encode = (said: Gossip | Message): Uint8Array =>
     encodeCbor(said.type === 'entries' ? envelopeOf(said.entries.map(entryCodec.encode)) : { v: WIRE_VERSION, ...said });
 
-  /** Entries' bytes become entries; what does not decode is counted. */
+  /** Decodes entries, and counts those that are invalid. */
   const openEntries = (raw: readonly Uint8Array[]): Decoded<{ type: 'entries'; entries: Entry[] }> => {
     const entries: Entry[] = [];
     for (const bytes of raw) {
@@ -121,7 +121,7 @@ export function createMessageCodec(entryCodec: EntryCodec): MessageCodec {
   };
 }
 
-/** What the envelope adds to its entries at most, and what each entry's length costs at most. */
+/** Upper bounds on the overhead of the envelope and of each entry's length prefix. */
 const ENVELOPE_BYTES = 64;
 const PREFIX_BYTES = 5;
 
@@ -140,11 +140,11 @@ function decodeEnvelope(bytes: Uint8Array): Record<string, unknown> | null {
 
 const MALFORMED: Problem = {
   code: 'QUILT_MESSAGE_MALFORMED',
-  message: 'a message is not what its type requires',
-  hint: 'the peer is broken, hostile or of another version; the message was refused and counted',
+  message: 'a message does not match the format of its type',
+  hint: 'the peer is faulty, malicious or of another version; the message was rejected and counted',
 };
 const OTHER_VERSION: Problem = {
   code: 'QUILT_WIRE_VERSION',
-  message: `a message is not of wire version ${WIRE_VERSION}`,
+  message: `a message does not use wire version ${WIRE_VERSION}`,
   hint: 'all nodes of a swarm must run the same version of quilt-swarm',
 };

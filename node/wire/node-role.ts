@@ -1,6 +1,6 @@
-// A node's role on the wire. Version 1 says of a node whether it claims load, and nodes that know no more than that must
-// read every entry: so a scout is one that claims none, marked by the first of its types, which they pass on and never
-// look at. Everything else is the same on both sides.
+// Converts node roles to and from their wire form. Wire version 1 has only a `load` flag, and nodes that know nothing
+// else must be able to read every entry. A scout is therefore encoded as a non-load node whose first type is a marker,
+// which such nodes forward without interpreting. All other fields are identical in both forms.
 
 import type { Capabilities, EntryBodies, EntryDraft, EntryKind, NodeRole, RosterMember } from '../core/messages.ts';
 
@@ -28,14 +28,14 @@ function roled<T extends WireHello | WireMember>({ load, ...rest }: T): Omit<T, 
   return { ...rest, role: 'scout', capabilities: { ...capabilities, types } };
 }
 
-/** What is hashed, signed and sent of an entry's body. */
+/** Returns an entry's body in the form that is hashed, signed and sent. */
 export function wireBodyOf({ kind, body }: EntryDraft): unknown {
   if (kind === 'hello') return wired(body);
   if (kind === 'roster') return { ...body, add: body.add.map(wired) };
   return body;
 }
 
-/** `body` has the shape that its kind has on the wire. */
+/** Converts a validated wire body to its in-memory form. */
 export function bodyOf(kind: EntryKind, body: unknown): unknown {
   if (kind === 'hello') return roled(body as WireHello);
   if (kind !== 'roster') return body;

@@ -1,5 +1,5 @@
-// Opus packets of 20 ms without an encoder (RFC 6716): one frame of a tone, or of silence, padded to any size. They decode,
-// so a mixer has work with them and a person who listens in hears who talks.
+// Generates 20 ms Opus packets without an encoder (RFC 6716): one frame of a tone or of silence, padded to any size.
+// The packets are decodable, so they load a mixer, and a listener can hear which endpoint is talking.
 
 /**
  * 400 Hz, which repeats with each frame. One packet of `ffmpeg -f lavfi -i sine=400:r=48000:d=2 -af volume=0.36 -c:a libopus
@@ -8,7 +8,7 @@
 export const OPUS_TONE: Uint8Array = Buffer.from('f8bd775eb17d688d5ca0eb4cfb81fe41460580f6208ca45b7e6db907f425727041f541caeef833b9', 'hex');
 export const OPUS_SILENCE: Uint8Array = Uint8Array.of(0xf8, 0xff, 0xfe);
 
-/** Writes a packet of one frame as one of `bytes`, or as it is where that is no more (3.2.5); returns its end. */
+/** Writes a one-frame packet padded to `bytes` (section 3.2.5), or unpadded if there is no room for padding. Returns the end offset. */
 export function writeOpus(packet: Uint8Array, bytes: number, into: Uint8Array, start: number): number {
   if (bytes < packet.length + 2) {
     into.set(packet, start);
@@ -16,7 +16,7 @@ export function writeOpus(packet: Uint8Array, bytes: number, into: Uint8Array, s
   }
   const spare = bytes - packet.length - 2;
   const lastLengthAt = start + 2 + Math.floor(spare / 255);
-  // The frame's first byte is the packet's, and is written over.
+  // The packet's TOC byte is copied along, and then overwritten by the last padding length byte.
   into.set(packet, lastLengthAt);
   into[start] = (packet[0] as number) | 3;
   into[start + 1] = 0x41;

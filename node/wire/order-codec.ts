@@ -1,12 +1,12 @@
-// What the operator signs: a domain line with wire version and swarm id, then the dag-cbor of the order. The run id
-// stands in the order, so a signature is good for one run of one swarm only (P7). Keys come from outside; this file
-// only fixes the bytes.
+// Defines the bytes that the operator signs: a domain line with the wire version and swarm ID, followed by the DAG-CBOR
+// of the command. The command contains the run ID, so a signature is valid for only one run of one swarm (P7). The
+// caller supplies the keys.
 
 import { encode as encodeCbor } from '@ipld/dag-cbor';
 import { type Order, type SignedOrder, WIRE_VERSION } from '../core/messages.ts';
 import { orderShape } from './entry-shapes.ts';
 
-/** The bytes under the operator's signature. */
+/** Returns the bytes that the operator's signature covers. */
 export function orderBytes(swarmId: string, order: Order): Uint8Array {
   return new Uint8Array(Buffer.concat([Buffer.from(`quilt order ${WIRE_VERSION} ${swarmId}\n`), encodeCbor(order)]));
 }
@@ -15,7 +15,7 @@ export function signOrder(swarmId: string, order: Order, sign: (bytes: Uint8Arra
   return { order, signature: sign(orderBytes(swarmId, order)) };
 }
 
-/** Never throws: orders arrive from control sockets and peers. */
+/** Never throws, because commands arrive from control sockets and peers. */
 export function isSignedOrder(
   swarmId: string,
   signed: SignedOrder,

@@ -1,13 +1,14 @@
-// A snapshot as OpenTelemetry metrics: ExportMetricsServiceRequest in the JSON mapping of OTLP 1.x
-// (https://opentelemetry.io/docs/specs/otlp/#json-protobuf-encoding: 64-bit integers are decimal texts, enums are
-// numbers). Cumulative temporality since the node's start, explicit bucket histograms, who the node is as the resource.
+// Encodes a snapshot as an OpenTelemetry ExportMetricsServiceRequest in the JSON mapping of OTLP 1.x
+// (https://opentelemetry.io/docs/specs/otlp/#json-protobuf-encoding), in which 64-bit integers are decimal strings and
+// enums are numbers. It uses cumulative temporality since the node's start and explicit-bucket histograms, with the
+// node as the resource.
 
 import { type Family, type FamilySeries, NODE_INFO, sumOf } from '../report/metric-families.ts';
 import type { Label } from '../report/metric-names.ts';
 import type { MetricSnapshot } from '../report/metric-snapshot.ts';
 
 const CUMULATIVE = 2;
-/** UCUM, as OpenTelemetry wants units. */
+/** OpenTelemetry requires UCUM units. */
 const UNIT_OF: Readonly<Record<string, string>> = { seconds: 's', bytes: 'By', bits_per_second: 'bit/s', percent: '%', usd: 'USD' };
 
 interface Attribute {
@@ -16,10 +17,10 @@ interface Attribute {
 }
 
 const attributesOf = (labels: readonly Label[]): Attribute[] => labels.map(([key, value]) => ({ key, value: { stringValue: value } }));
-/** More digits than a float has: written as text. */
+/** Written as a string, because it has more digits than a float can hold. */
 const nanos = (wallMs: number): string => `${Math.floor(wallMs)}000000`;
 
-/** Resource attributes by the names that OpenTelemetry gives them, and ours. */
+/** Returns the resource attributes: OpenTelemetry's standard ones, plus `quilt.*`. */
 function resourceOf({ source, run, version }: MetricSnapshot): Attribute[] {
   const labels: Label[] = [
     ['service.name', 'quilt-swarm'],
@@ -34,8 +35,8 @@ function resourceOf({ source, run, version }: MetricSnapshot): Attribute[] {
 }
 
 /**
- * Labels of the node are on the points too: receivers that turn resources into a table of their own would not show them
- * otherwise.
+ * The node's labels are repeated on each point, because receivers that store resources in a separate table would
+ * otherwise not show them.
  */
 function pointOf(cell: FamilySeries, base: readonly Label[], times: object): object {
   return { attributes: attributesOf([...base, ...cell.labels]), ...times };
@@ -78,10 +79,7 @@ export function otlpMetrics(snapshot: MetricSnapshot): object {
   return { resourceMetrics: [{ resource: { attributes: resourceOf(snapshot) }, scopeMetrics: [{ scope, metrics: [info, ...metrics] }] }] };
 }
 
-/**
- * What a receiver did not take although it answered 200 (partial success); null when it took all, or said nothing that
- * can be understood.
- */
+/** Parses a partial success response. Returns null if all points were accepted or the response is not understood. */
 export function otlpRejection(answer: string): { readonly points: number; readonly why: string } | null {
   let parsed: unknown;
   try {

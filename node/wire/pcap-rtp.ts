@@ -1,14 +1,14 @@
-// The RTP stream in a capture: which datagrams are one stream (an SSRC between two ports), the choice among several,
-// and its packets in the order of their sequence numbers, each once, with the times at which they were captured.
-// Encrypted payloads look like any other. Turning it into a script is media/sources-files.ts.
+// Extracts an RTP stream from a capture file. It groups datagrams into streams (one SSRC between two ports), selects
+// one, and returns its packets in sequence order, without duplicates and with their capture times. Encrypted payloads
+// are treated like any other. The media engine turns the result into a script.
 
 import { type PcapFailureKind, readPcap } from './pcap.ts';
 import { type CapturedDatagram, datagramOf, isKnownLinkType } from './pcap-udp.ts';
 
 export interface CapturedRtp {
-  /** From the first packet, ms; not decreasing. */
+  /** Milliseconds since the first packet. Non-decreasing. */
   readonly atMs: number;
-  /** From the first packet, ticks; may be negative where the sender's order of timestamps differs (B-frames). */
+  /** Ticks since the first packet. May be negative if timestamps are out of order (B-frames). */
   readonly ticks: number;
   readonly marker: boolean;
   readonly payload: Uint8Array;
@@ -25,11 +25,11 @@ export interface StreamChoice {
   /** Source or destination port. */
   readonly port?: number;
   readonly payloadType?: number;
-  /** Then audio with a type of its own (RFC 3551) is not meant, and most bytes count instead of most packets. */
+  /** If set, static audio payload types (RFC 3551) are excluded, and streams are ranked by bytes instead of packets. */
   readonly isVideo?: boolean;
 }
 
-/** First of the types that RFC 3551 gives to video. */
+/** The first static video payload type in RFC 3551. */
 const VIDEO_TYPE_FIRST = 24;
 
 export type CaptureFailureKind = PcapFailureKind | 'link-type' | 'no-udp' | 'no-rtp' | 'snapped';
@@ -49,7 +49,7 @@ interface RtpPacket extends CapturedDatagram {
 
 const fail = (kind: CaptureFailureKind, detail: string): StreamResult => ({ ok: false, failure: { kind, detail } });
 
-/** The stream of a capture file that fits `choice` and has the most packets. Never throws. */
+/** Returns the largest stream in a capture file that matches `choice`. Never throws. */
 export function readRtpStream(bytes: Uint8Array, choice: StreamChoice = {}): StreamResult {
   const capture = readPcap(bytes);
   if (!capture.ok) return capture;
@@ -57,7 +57,7 @@ export function readRtpStream(bytes: Uint8Array, choice: StreamChoice = {}): Str
   if (datagrams.length === 0) {
     const strange = capture.frames.find(({ linkType }) => !isKnownLinkType(linkType));
     if (strange !== undefined)
-      return fail('link-type', `link type ${strange.linkType}; Ethernet, Linux cooked, loopback and raw IP are read`);
+      return fail('link-type', `link type ${strange.linkType}; only Ethernet, Linux cooked, loopback and raw IP are supported`);
     return fail('no-udp', `no UDP in ${capture.frames.length} packets`);
   }
   const streams = new Map<string, RtpPacket[]>();
@@ -72,11 +72,10 @@ export function readRtpStream(bytes: Uint8Array, choice: StreamChoice = {}): Str
   const sizeOf = (packets: readonly RtpPacket[]): number =>
     choice.isVideo === true ? packets.reduce((sum, { media }) => sum + media.length, 0) : packets.length;
   const largest = [...streams.values()].sort((a, b) => sizeOf(b) - sizeOf(a))[0];
-  // One packet has no rate, and stray datagrams look like RTP often enough.
-  if (largest === undefined || largest.length < 2)
-    return fail('no-rtp', `no RTP stream that was asked for in ${datagrams.length} datagrams`);
-  // What else was cut is no matter.
-  if (largest.some(({ isCut }) => isCut)) return fail('snapped', 'packets of the stream were cut; capture with -s 0');
+  // A single packet has no rate, and stray datagrams often look like RTP.
+  if (largest === undefined || largest.length < 2) return fail('no-rtp', `no matching RTP stream in ${datagrams.length} datagrams`);
+  // Truncation of other packets does not matter.
+  if (largest.some(({ isCut }) => isCut)) return fail('snapped', 'packets of the stream were truncated; capture with -s 0');
   return { ok: true, stream: streamOf(largest) };
 }
 
@@ -87,7 +86,10 @@ function fits({ ssrc, payloadType, sourcePort, destinationPort }: RtpPacket, cho
   return choice.port === undefined || choice.port === sourcePort || choice.port === destinationPort;
 }
 
-/** RFC 3550, 5.1, without CSRCs, extension and padding. Null for RTCP (RFC 5761, 4) and what is no RTP. */
+/**
+ * Parses an RTP packet (RFC 3550, 5.1) and strips CSRCs, extension and padding. Returns null for RTCP (RFC 5761, 4) and
+ * other non-RTP data.
+ */
 function rtpOf(datagram: CapturedDatagram): RtpPacket | null {
   const { payload } = datagram;
   if (payload.length < 12) return null;

@@ -1,6 +1,6 @@
-// What a captured frame carries, as far as it is UDP: through Ethernet (with VLAN tags), Linux cooked capture, loopback
-// or bare IP, then IPv4 or IPv6, to addresses and payload. Fragments, other protocols and everything malformed give
-// null: a capture of a call has plenty of it, and it is not media. Which of the payloads are RTP is pcap-rtp.ts.
+// Extracts the UDP datagram from a captured frame: Ethernet (with VLAN tags), Linux cooked capture, loopback or raw IP,
+// then IPv4 or IPv6. It returns null for fragments, other protocols and malformed frames, which are common in a call
+// capture and are not media. pcap-rtp.ts identifies RTP among the payloads.
 
 import type { CapturedFrame } from './pcap.ts';
 
@@ -9,13 +9,13 @@ export interface CapturedDatagram {
   readonly sourcePort: number;
   readonly destinationPort: number;
   readonly payload: Uint8Array;
-  /** The payload lacks its end. */
+  /** Whether the payload is truncated. */
   readonly isCut?: boolean;
 }
 
-/** Link types (tcpdump.org's list): where the EtherType stands, or that there is none. */
+/** The supported link types (see tcpdump.org), each with its header size and the offset of its EtherType, if any. */
 const LINK_HEADERS: ReadonlyMap<number, { readonly etherTypeAt: number | null; readonly bytes: number }> = new Map([
-  // BSD loopback: four bytes of address family, which the version nibble of IP tells as well.
+  // BSD loopback has four bytes of address family, which the IP version nibble makes redundant.
   [0, { etherTypeAt: null, bytes: 4 }],
   [1, { etherTypeAt: 12, bytes: 14 }],
   [12, { etherTypeAt: null, bytes: 0 }],
@@ -31,17 +31,17 @@ const ETHER_IPV4 = 0x0800;
 const ETHER_IPV6 = 0x86dd;
 const VLAN_TAGS: ReadonlySet<number> = new Set([0x8100, 0x88a8]);
 const PROTOCOL_UDP = 17;
-/** Hop-by-hop, routing, destination options: each has its length in units of eight bytes after the first. */
+/** Hop-by-hop, routing and destination options. Each gives its length in 8-byte units, not counting the first. */
 const IPV6_OPTIONS: ReadonlySet<number> = new Set([0, 43, 60]);
 const UDP_HEADER_BYTES = 8;
 
-/** Past the end there are zeros, which no check below lets through. */
+/** Reads zeros past the end, which all checks below reject. */
 const uint16 = (bytes: Uint8Array, at: number): number => ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0);
 
-/** Do these link types carry IP that is read here? For telling "no UDP" from "cannot look". */
+/** Returns whether a link type is supported, to distinguish "no UDP" from "cannot parse". */
 export const isKnownLinkType = (linkType: number): boolean => LINK_HEADERS.has(linkType);
 
-/** The datagram of a frame; null when there is none. */
+/** Returns the UDP datagram of a frame, or null. */
 export function datagramOf({ atMs, linkType, bytes, isCut }: CapturedFrame): CapturedDatagram | null {
   const header = LINK_HEADERS.get(linkType);
   if (header === undefined) return null;
@@ -60,7 +60,7 @@ export function datagramOf({ atMs, linkType, bytes, isCut }: CapturedFrame): Cap
   return isWhole ? datagram : { ...datagram, isCut: true };
 }
 
-/** What follows the IP header, when that is UDP and no fragment. */
+/** Returns the IP payload if it is unfragmented UDP. */
 function udpOf(ip: Uint8Array): Uint8Array | null {
   const first = ip[0] ?? 0;
   if (first >> 4 === 4) {

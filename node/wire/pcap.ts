@@ -1,16 +1,16 @@
-// Capture files: the packets of classic pcap (either byte order, micro- or nanoseconds) and of pcapng (its enhanced
-// packet blocks), each with its time and link type. A file cut off in the middle of a packet - the usual end of a
-// capture that was killed - gives what came before. What is in the packets is pcap-udp.ts.
+// Reads capture files in classic pcap (either byte order, microseconds or nanoseconds) and pcapng (enhanced packet
+// blocks), and returns each packet with its time and link type. A file that ends in mid-packet, as a killed capture
+// usually does, yields the packets before that. pcap-udp.ts parses their content.
 
 import { gunzipSync } from 'fflate';
 
 export interface CapturedFrame {
-  /** From the file's own epoch, ms. */
+  /** Milliseconds since the file's epoch. */
   readonly atMs: number;
   /** LINKTYPE_ value of the interface. */
   readonly linkType: number;
   readonly bytes: Uint8Array;
-  /** The snapshot length of the capture cut it. */
+  /** Whether the capture's snapshot length truncated it. */
   readonly isCut?: boolean;
 }
 
@@ -20,10 +20,10 @@ export type PcapResult =
   | { readonly ok: true; readonly frames: readonly CapturedFrame[] }
   | { readonly ok: false; readonly failure: { readonly kind: PcapFailureKind; readonly detail: string } };
 
-/** A script keeps every packet in memory. */
+/** Limited because a media script keeps every packet in memory. */
 const FRAME_COUNT_MAX = 2_000_000;
 const UNPACKED_BYTES_MAX = 128 * 1024 * 1024;
-/** What libpcap itself takes for a sane packet. */
+/** The maximum packet size that libpcap accepts. */
 const FRAME_BYTES_MAX = 262_144;
 
 class PcapError extends Error {
@@ -34,15 +34,15 @@ class PcapError extends Error {
   }
 }
 
-/** Wireshark writes and reads them so too; the last four bytes say how much there is in it. */
+/** Decompresses a gzipped capture, as Wireshark does. The last four bytes hold the uncompressed size. */
 function unpacked(bytes: Uint8Array): Uint8Array {
   if (bytes[0] !== 0x1f || bytes[1] !== 0x8b) return bytes;
   const size = new DataView(bytes.buffer, bytes.byteOffset, bytes.length).getUint32(bytes.length - 4, true);
-  if (size > UNPACKED_BYTES_MAX) throw new PcapError('garbage', `${size} bytes when unpacked, more than are read`);
+  if (size > UNPACKED_BYTES_MAX) throw new PcapError('garbage', `${size} bytes when decompressed, which exceeds the limit`);
   try {
     return gunzipSync(bytes);
   } catch (error) {
-    throw new PcapError('garbage', `cannot be unpacked: ${(error as Error).message}`);
+    throw new PcapError('garbage', `cannot be decompressed: ${(error as Error).message}`);
   }
 }
 
@@ -71,7 +71,7 @@ function readFrames(bytes: Uint8Array): CapturedFrame[] {
     case SECTION_HEADER:
       return readNextGeneration(view);
     default:
-      throw new PcapError('not-pcap', 'begins like neither pcap nor pcapng');
+      throw new PcapError('not-pcap', 'has neither a pcap nor a pcapng header');
   }
 }
 
@@ -82,11 +82,11 @@ function add(frames: CapturedFrame[], frame: Omit<CapturedFrame, 'isCut'>, wireB
   frames.push(frame.bytes.length < wireBytes ? { ...frame, isCut: true } : frame);
 }
 
-/** `fractionMs`: what a unit of the second time field is worth. */
+/** `fractionMs` is the unit of the fractional time field, in milliseconds. */
 function readClassic(view: DataView, isLittle: boolean, fractionMs: number): CapturedFrame[] {
   const version = view.getUint16(4, isLittle);
   if (version !== 2) throw new PcapError('version', `pcap version ${version}`);
-  // The upper bits say how long the frame check sequences are.
+  // The upper bits hold the length of the frame check sequence.
   const linkType = view.getUint32(20, isLittle) & 0x0fff_ffff;
   const frames: CapturedFrame[] = [];
   for (let at = 24; at + 16 <= view.byteLength; ) {
@@ -109,7 +109,7 @@ const OPTION_TIME_RESOLUTION = 9;
 
 interface CaptureInterface {
   readonly linkType: number;
-  /** What a unit of a timestamp is worth, ms. */
+  /** The unit of a timestamp, in milliseconds. */
   readonly unitMs: number;
 }
 
@@ -151,7 +151,7 @@ function readInterface(body: DataView, isLittle: boolean): CaptureInterface {
 
 function readEnhancedPacket(body: DataView, isLittle: boolean, interfaces: readonly CaptureInterface[], frames: CapturedFrame[]): void {
   const description = body.byteLength < 20 ? undefined : interfaces[body.getUint32(0, isLittle)];
-  if (description === undefined) throw new PcapError('garbage', 'a packet of no interface');
+  if (description === undefined) throw new PcapError('garbage', 'a packet of an unknown interface');
   const length = body.getUint32(12, isLittle);
   if (length > body.byteLength - 20) throw new PcapError('garbage', `a packet of ${length} bytes in a smaller block`);
   const atMs = (body.getUint32(4, isLittle) * 0x1_0000_0000 + body.getUint32(8, isLittle)) * description.unitMs;

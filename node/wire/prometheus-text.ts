@@ -1,6 +1,6 @@
-// A snapshot as a page to be scraped: Prometheus' text format 0.0.4 and, for who asks for it, OpenMetrics 1.0
+// Formats a snapshot for scraping, in the Prometheus text format 0.0.4 or in OpenMetrics 1.0
 // (https://prometheus.io/docs/instrumenting/exposition_formats, https://prometheus.io/docs/specs/om/open_metrics_spec).
-// They differ in whose name a counter's TYPE has, in UNIT lines, in what HELP escapes, and in the end mark.
+// The two differ in the name on a counter's TYPE line, UNIT lines, HELP escaping, and the EOF marker.
 
 import { type Family, NODE_INFO } from '../report/metric-families.ts';
 import type { Label } from '../report/metric-names.ts';
@@ -26,13 +26,13 @@ function familyText(family: Family, base: readonly Label[], isOpen: boolean): st
   return `${lines.join('\n')}\n`;
 }
 
-/** Always there, so that a page is never empty and a node that does nothing is seen to live. */
+/** Always present, so that the page is never empty and an idle node is visibly alive. */
 function infoText({ version }: MetricSnapshot, base: readonly Label[]): string {
   const labels = labelText([...base, ['version', version]]);
   return `# HELP ${NODE_INFO} this node\n# TYPE ${NODE_INFO} gauge\n${NODE_INFO}${labels} 1\n`;
 }
 
-/** What has the same name outside stands together once, which both formats ask for. */
+/** Each exported name appears in exactly one group of lines, as both formats require. */
 export function prometheusText(snapshot: MetricSnapshot, isOpen: boolean): string {
   const base = sourceLabels(snapshot);
   const parts = [infoText(snapshot, base)];

@@ -1,12 +1,12 @@
-// The few parts of Protocol Buffers' wire format that remote write needs
-// (https://protobuf.dev/programming-guides/encoding): varints, 64-bit floats, strings, and messages within messages. A
-// buffer that grows, since a batch is made once a few seconds and its size is not known before.
+// Writes the subset of the Protocol Buffers wire format that remote write needs
+// (https://protobuf.dev/programming-guides/encoding): varints, 64-bit floats, strings and nested messages. The buffer
+// grows on demand, because a batch is built only every few seconds and its size is not known in advance.
 
 export interface ProtobufWriter {
   /** int64; at most 2^53. */
   varint(field: number, value: number): void;
   double(field: number, value: number): void;
-  /** Eight bytes as they are, for a NaN that means something. */
+  /** Writes eight raw bytes, for a NaN with a specific bit pattern. */
   fixed64(field: number, value: bigint): void;
   text(field: number, value: string): void;
   bytes(field: number, value: Uint8Array): void;
@@ -19,7 +19,7 @@ const WIRE_BYTES = 2;
 const VARINT_BYTES_MAX = 10;
 const encoder = new TextEncoder();
 
-/** LEB128, least significant group first. Arithmetic and not shifts: these end at 32 bits. */
+/** LEB128, least significant group first. Uses arithmetic because shifts are limited to 32 bits. */
 export function varintBytes(value: number): number[] {
   const bytes: number[] = [];
   let rest = value;

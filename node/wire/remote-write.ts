@@ -1,7 +1,7 @@
-// A snapshot as Prometheus remote write 1.0 (https://prometheus.io/docs/specs/prw/remote_write_spec): WriteRequest in
-// protobuf, compressed with snappy, in requests of a bounded number of series. Labels sorted by name, no two of one
-// name, no empty values. The last snapshot of a node ends each series with the stale marker that the specification
-// wants, so that a board does not draw a node that is gone for five more minutes.
+// Encodes a snapshot for Prometheus remote write 1.0 (https://prometheus.io/docs/specs/prw/remote_write_spec):
+// snappy-compressed protobuf WriteRequests with a limited number of series each. Labels are sorted by name, unique and
+// non-empty. A node's last snapshot ends each series with a stale marker, so that dashboards do not show a departed
+// node for another five minutes.
 
 import { NODE_INFO } from '../report/metric-families.ts';
 import type { Label } from '../report/metric-names.ts';
@@ -15,9 +15,9 @@ export const REMOTE_WRITE_HEADERS = {
   'x-prometheus-remote-write-version': '0.1.0',
 } as const;
 
-/** What Prometheus itself sends at once. */
+/** The batch size of Prometheus itself. */
 const SERIES_PER_REQUEST_MAX = 2_000;
-/** This NaN and no other means that a series ends. */
+/** The specific NaN that marks the end of a series. */
 const STALE_MARKER = 0x7ff0000000000002n;
 
 const WRITE_REQUEST = { timeseries: 1 } as const;
@@ -55,7 +55,7 @@ function* allSamples(snapshot: MetricSnapshot): Generator<Sample, void, undefine
   for (const family of snapshot.families) yield* samplesOf(family);
 }
 
-/** Bodies of the requests, in the order in which they are to be sent. `isLast`: this node will say no more. */
+/** Returns the request bodies in send order. `isLast` marks this node's final snapshot. */
 export function remoteWriteBodies(snapshot: MetricSnapshot, isLast: boolean): Uint8Array[] {
   const base: Label[] = [...sourceLabels(snapshot), ['instance', snapshot.source.id], ['job', 'quilt-swarm']];
   const wallMs = Math.floor(snapshot.wallMs);

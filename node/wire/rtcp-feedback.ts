@@ -1,6 +1,7 @@
-// What a receiver asks of a sender: packets again and key frames (RFC 4585, 5104), a rate (draft-alvestrand-rmcat-remb), and
-// when each packet arrived (draft-holmer-rmcat-transport-wide-cc-extensions-01). To rtcp.ts they are parts of unknown types.
-// Writers write one part at `at`, where there must be room, and return its end.
+// Reads and writes RTCP feedback: NACKs and keyframe requests (RFC 4585, RFC 5104), REMB (draft-alvestrand-rmcat-remb),
+// and transport-wide congestion control (draft-holmer-rmcat-transport-wide-cc-extensions-01). rtcp.ts parses these as
+// packets of unknown type. Each writer writes one packet at `at`, where the caller must ensure room, and returns its
+// end.
 
 import { read16, read24, read32, write16, write24, write32 } from './big-endian.ts';
 import type { RtcpPacket } from './rtcp.ts';
@@ -15,18 +16,18 @@ const APPLICATION = 15;
 const REMB = 0x52454d42;
 const REFERENCE_MS = 64;
 const DELTAS_PER_MS = 4;
-/** A run of lost packets costs its sender two bytes for 8,191 of them. */
+/** Limited because a sender can report a run of 8,191 lost packets in two bytes. */
 const STATUSES_MAX = 4_096;
 
 export interface FeedbackListener {
   nack(ssrc: number, sequence: number): void;
   keyRequest(ssrc: number): void;
   rateLimit(rateBps: number): void;
-  /** By the peer's clock; NaN: it did not arrive. */
+  /** `atMs` is on the peer's clock, or NaN if the packet did not arrive. */
   arrival(sequence: number, atMs: number): void;
 }
 
-/** Tells what a part says, as far as it is whole. */
+/** Parses a feedback packet and calls the listener for each complete item. */
 export function readFeedback({ packetType, count, body }: Extract<RtcpPacket, { type: 'unknown' }>, listener: FeedbackListener): void {
   if (body.length < 8) return;
   const ssrc = read32(body, 4) >>> 0;
@@ -48,7 +49,7 @@ function readNacks(body: Uint8Array, ssrc: number, listener: FeedbackListener): 
 }
 
 const statusCount = (chunk: number): number => (chunk < 0x8000 ? chunk & 0x1fff : chunk < 0xc000 ? 14 : 7);
-/** Which is also how many bytes the packet's delta has. */
+/** The status is also the size of the packet's delta in bytes. */
 const statusOf = (chunk: number, index: number): number =>
   chunk < 0x8000 ? chunk >> 13 : chunk < 0xc000 ? (chunk >> (13 - index)) & 1 : (chunk >> (12 - 2 * index)) & 3;
 
@@ -74,7 +75,7 @@ function readArrivals(body: Uint8Array, listener: FeedbackListener): void {
   }
 }
 
-/** Whose feedback it is, and about which stream. */
+/** The SSRCs of the feedback's sender and of the media source. */
 export interface Between {
   readonly from: number;
   readonly about: number;
@@ -91,7 +92,7 @@ function finish(into: Uint8Array, at: number, end: number, packetType: number, f
   return end + padding;
 }
 
-/** `sequences`: rising, beyond 16 bits where they wrap. Four bytes for each at most. */
+/** `sequences` must be increasing, extended beyond 16 bits where they wrap. Needs at most four bytes for each. */
 export function writeNacks(into: Uint8Array, at: number, between: Between, sequences: readonly number[]): number {
   let end = at + BODY_AT;
   let first = Number.NEGATIVE_INFINITY;
@@ -107,7 +108,7 @@ export function writeNacks(into: Uint8Array, at: number, between: Between, seque
 
 export const writePli = (into: Uint8Array, at: number, between: Between): number => finish(into, at, at + BODY_AT, PAYLOAD, PLI, between);
 
-/** `number` counts the requests. */
+/** `number` is the sequence number of the request. */
 export function writeFir(into: Uint8Array, at: number, { from, about }: Between, number: number): number {
   return finish(into, at, write32(into, write32(into, at + BODY_AT, about), number << 24), PAYLOAD, FIR, { from, about: 0 });
 }
@@ -121,15 +122,15 @@ export function writeRemb(into: Uint8Array, at: number, from: number, ssrcs: rea
 }
 
 export interface Arrivals {
-  /** Counts the feedbacks. */
+  /** The feedback packet count. */
   readonly number: number;
   readonly first: number;
   readonly count: number;
-  /** Of `count` packets from `first` on, within 8 s; NaN: did not arrive. The last one did. */
+  /** Arrival times of `count` packets from `first`, within 8 s of each other. NaN marks a lost packet. The last one must have arrived. */
   readonly timesMs: ArrayLike<number>;
 }
 
-/** 24 bytes, and 2.3 for each packet at most. */
+/** Needs 24 bytes, plus at most 2.3 per packet. */
 export function writeArrivals(into: Uint8Array, at: number, between: Between, { number, first, count, timesMs }: Arrivals): number {
   let earliest = 0;
   while (Number.isNaN(timesMs[earliest])) earliest++;

@@ -1,11 +1,11 @@
-// RTCP compound packets (RFC 3550, section 6): read and written as data. A compound is taken whole or refused with a
-// reason, by the checks of appendix A.2: it begins with a sender or receiver report without padding, every part is
-// version 2, padding is in the last one only, and the lengths add up. Parts of unknown types are kept as they are. When
-// to send what is rtcp-session's matter.
+// Parses and serializes RTCP compound packets (RFC 3550, section 6). A compound is accepted whole or rejected with a
+// reason, by the checks of appendix A.2: it begins with an unpadded sender or receiver report, every packet is version
+// 2, only the last is padded, and the lengths add up. Packets of unknown types are preserved. Scheduling is up to the
+// RTCP session.
 
 export interface ReportBlock {
   readonly ssrc: number;
-  /** Of the last interval, 1/256 (6.4.1). */
+  /** Loss in the last interval, in units of 1/256 (6.4.1). */
   readonly fractionLost: number;
   /** Signed 24 bits: duplicates can make it negative. */
   readonly cumulativeLost: number;
@@ -13,9 +13,9 @@ export interface ReportBlock {
   readonly highestSequence: number;
   /** In RTP ticks. */
   readonly jitter: number;
-  /** Middle 32 bits of the NTP time of the last sender report; 0 = none came. */
+  /** Middle 32 bits of the NTP time of the last sender report, or 0 if none has arrived. */
   readonly lastSenderReport: number;
-  /** Since then, 1/65536 s. */
+  /** Time since that report, in units of 1/65536 s. */
   readonly delaySinceLastSenderReport: number;
 }
 
@@ -27,7 +27,7 @@ export interface SenderReport {
   readonly rtpTimestamp: number;
   readonly packetCount: number;
   readonly octetCount: number;
-  /** At most 31, here and below. */
+  /** At most 31, as for all lists in RTCP packets. */
   readonly reports: readonly ReportBlock[];
 }
 
@@ -64,8 +64,9 @@ const APP = 204;
 const utf8 = new TextDecoder();
 
 /**
- * Every part of a compound packet, or why it is none. Byte fields are views of `bytes`. `reduced` (RFC 5506): any part may
- * come first, and any may be padded to its next word, as congestion feedback is.
+ * Returns the packets of a compound, or the reason why it is invalid. Byte fields are views of `bytes`. In the
+ * `reduced` form (RFC 5506), any packet may come first, and any may be padded to a word boundary, as congestion
+ * feedback is.
  */
 export function parseRtcp(bytes: Uint8Array, form: 'compound' | 'reduced' = 'compound'): RtcpParseResult {
   const packets: RtcpPacket[] = [];
@@ -137,7 +138,7 @@ function parseOne(packetType: number, count: number, body: DataView): RtcpPacket
 const bytesAt = (view: DataView, at: number, length: number): Uint8Array => new Uint8Array(view.buffer, view.byteOffset + at, length);
 const textAt = (view: DataView, at: number, length: number): string => utf8.decode(bytesAt(view, at, length));
 
-/** What lies behind the blocks is a profile's own extension (6.4.3), and passed over. */
+/** Data after the blocks is a profile-specific extension (6.4.3) and is skipped. */
 function parseReports(body: DataView, start: number, count: number): ReportBlock[] | null {
   if (body.byteLength < start + count * REPORT_BYTES) return null;
   return Array.from({ length: count }, (_, index) => {
@@ -154,7 +155,7 @@ function parseReports(body: DataView, start: number, count: number): ReportBlock
   });
 }
 
-/** Chunks begin at whole words; a zero ends the items of each. */
+/** Chunks begin at word boundaries, and a zero byte ends each chunk's items. */
 function parseSdes(body: DataView, count: number): RtcpPacket | 'sdes' {
   const chunks: { ssrc: number; items: SdesItem[] }[] = [];
   let at = 0;
@@ -190,9 +191,7 @@ function parseBye(body: DataView, count: number): RtcpPacket | 'bye' {
 
 const utf8Bytes = new TextEncoder();
 
-/**
- * A compound packet as bytes, without padding. The first part should be a report; numbers are taken modulo their width.
- */
+/** Serializes a compound packet without padding. The first packet should be a report. Numbers are truncated to their field width. */
 export function writeRtcp(packets: readonly RtcpPacket[]): Uint8Array {
   const bodies = packets.map(bodyOf);
   const bytes = new Uint8Array(bodies.reduce((sum, { words, tail }) => sum + HEADER_BYTES + 4 * words.length + wholeWords(tail.length), 0));
@@ -213,7 +212,7 @@ export function writeRtcp(packets: readonly RtcpPacket[]): Uint8Array {
 
 const wholeWords = (length: number): number => (length + 3) & ~3;
 
-/** What follows a packet's header: words, then bytes that zeros fill up to a whole word. */
+/** A packet's content after the header: words, then bytes that are zero-padded to a word boundary. */
 interface Body {
   readonly packetType: number;
   readonly count: number;
@@ -266,7 +265,7 @@ function pushReport(words: number[], report: ReportBlock): void {
   );
 }
 
-/** Text behind its length. */
+/** Encodes length-prefixed text. */
 function reasonBytes(reason: string): Uint8Array {
   const bytes = utf8Bytes.encode(reason);
   const counted = new Uint8Array(1 + bytes.length);
@@ -275,7 +274,7 @@ function reasonBytes(reason: string): Uint8Array {
   return counted;
 }
 
-/** Each chunk ends with at least one zero, at a whole word. */
+/** Each chunk ends with at least one zero byte, at a word boundary. */
 function chunkBytes(chunks: readonly { readonly ssrc: number; readonly items: readonly SdesItem[] }[]): Uint8Array {
   const texts = chunks.map(({ items }) => items.map(({ text }) => utf8Bytes.encode(text)));
   const lengths = texts.map((items) => 4 + wholeWords(1 + items.reduce((sum, { length }) => sum + 2 + length, 0)));

@@ -1,4 +1,5 @@
-// RTP header extensions (RFC 8285) that WebRTC uses: their names, and where one is in a packet, in either form of header.
+// The RTP header extensions (RFC 8285) that WebRTC uses, and lookup of an extension in a packet with one-byte or
+// two-byte headers.
 
 import { read16 } from './big-endian.ts';
 import { RTP_HEADER_BYTES } from './rtp.ts';
@@ -14,18 +15,21 @@ export const EXTENSIONS = {
 } as const;
 
 export type ExtensionName = keyof typeof EXTENSIONS;
-/** 0: not agreed on. */
+/** The negotiated ID of each extension, or 0 if it was not negotiated. */
 export type ExtensionIds = Readonly<Record<ExtensionName, number>>;
 export const NO_EXTENSIONS: ExtensionIds = { level: 0, sendTime: 0, transport: 0, mid: 0, rid: 0, repairedRid: 0, dependencies: 0 };
 
 export const ONE_BYTE_PROFILE = 0xbede;
 export const TWO_BYTE_PROFILE = 0x1000;
-/** The send time has 18 bits for the parts of a second. */
+/** The send time has 18 fractional bits. */
 export const SEND_TIME_UNITS_PER_MS = 262.144;
 
 const profileAt = (bytes: Uint8Array, start: number): number => start + RTP_HEADER_BYTES + 4 * ((bytes[start] as number) & 0x0f);
 
-/** Where the value of an extension of at least `bytesMin` begins; -1: there is none. `payloadStart`: of `rtpPayloadStart`. */
+/**
+ * Returns the offset of an extension's value if it has at least `bytesMin` bytes, otherwise -1. `payloadStart` comes
+ * from `rtpPayloadStart`.
+ */
 export function extensionAt(bytes: Uint8Array, start: number, payloadStart: number, id: number, bytesMin: number): number {
   let at = profileAt(bytes, start);
   if (id === 0 || at >= payloadStart) return -1;
@@ -43,7 +47,7 @@ export function extensionAt(bytes: Uint8Array, start: number, payloadStart: numb
   return -1;
 }
 
-/** A MID or RID; null: there is none. */
+/** Returns a MID or RID, or null if it is absent. */
 export function extensionText(bytes: Uint8Array, start: number, payloadStart: number, id: number): string | null {
   const at = extensionAt(bytes, start, payloadStart, id, 1);
   if (at < 0) return null;
