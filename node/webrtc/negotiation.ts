@@ -1,6 +1,6 @@
-// Offer and answer of a peer connection (RFC 8829), as m-lines: what we offer, how we answer, and what two descriptions
-// agree on. A participant sends one sound and one video at most, each on the first m-line that takes it, and receives on any
-// number. Pure; text is wire/sdp-webrtc.ts.
+// Offer/answer for a peer connection (RFC 8829) on parsed m-lines: builds offers and answers, and computes the
+// negotiated result. A participant sends at most one audio and one video track, each on the first m-line that accepts
+// it, and receives on any number of m-lines. The functions are pure; sdp-webrtc.ts handles the text.
 
 import { PICTURE_FORMATS } from '../wire/pictures/formats.ts';
 import type { VideoCodec } from '../wire/pictures/types.ts';
@@ -12,15 +12,15 @@ export const MEDIA_KINDS = ['audio', 'video'] as const;
 export const RIDS: readonly string[] = ['q', 'h', 'f'];
 
 export interface Party {
-  /** A token of SDP. */
+  /** Must be a valid SDP token. */
   readonly name: string;
   readonly sends: Profile;
-  /** Where its SSRCs begin. */
+  /** The first of its SSRCs. */
   readonly ssrc: number;
   readonly hasChannels: boolean;
 }
 
-/** Sound has the party's own SSRC, each layer of video two of those that follow. */
+/** Audio uses the party's first SSRC, and each video layer the next two. */
 export const videoSource = ({ ssrc }: Party, layer: number): { readonly ssrc: number; readonly repairSsrc: number } => ({
   ssrc: ssrc + 1 + 2 * layer,
   repairSsrc: ssrc + 2 + 2 * layer,
@@ -43,7 +43,7 @@ function video(payloadType: number, name: VideoCodec, fmtp = PICTURE_FORMATS[nam
 }
 const h264 = (profile: string): string => `level-asymmetry-allowed=1;packetization-mode=1;profile-level-id=${profile}`;
 
-/** All that can be received. Of each name the first is the one that can be sent, too. */
+/** All codecs that can be received. The first entry of each name can also be sent. */
 const CODECS: Readonly<Record<MediaKind, readonly RtcCodec[]>> = {
   audio: [
     {
@@ -76,7 +76,8 @@ export const sentCodecs = (sends: Profile, kind: MediaKind): readonly string[] =
   kind === 'video' ? (sends.video?.codecs ?? []) : sends.audio === null ? [] : ['opus'];
 
 function canSend(sends: Profile, kind: MediaKind, codec: RtcCodec): boolean {
-  // H.264 without fragments, and the profiles of VP9 and AV1 with other colours, are other formats under the same name.
+  // Other H.264 packetization modes, and VP9 and AV1 profiles with other color formats, are different formats under the
+  // same name.
   const isOther = /packetization-mode=[02]|\bprofile(-id)?=[1-9]/.test(codec.fmtp ?? '');
   return !isOther && sentCodecs(sends, kind).some((name) => isNamed(codec, name));
 }
@@ -132,7 +133,7 @@ export function answerSections(party: Party, offered: readonly RtcSection[]): Rt
     const known = theirs.codecs
       .filter((codec) => CODECS[kind].some(({ name }) => isNamed(codec, name)))
       .map((codec) => ({ ...codec, feedback: FEEDBACK[kind].filter((each) => codec.feedback.includes(each)) }));
-    // A line that nobody uses now may have no formats, and may be used again.
+    // An inactive m-line may have no formats, and may be reused later.
     if (known.length === 0) return { ...line, isRejected: theirs.sends || theirs.receives };
     const receiving = { ...line, receives: theirs.sends, codecs: known, extensions };
     const codecs = known.filter((codec) => canSend(party.sends, kind, codec));
@@ -145,23 +146,23 @@ export function answerSections(party: Party, offered: readonly RtcSection[]): Rt
   });
 }
 
-/** What fits an extension in its short form. */
+/** Maximum length of a value in a one-byte header extension. */
 export const ID_CHARACTERS_MAX = 16;
 
 const askedRids = ({ simulcast, extensions }: RtcSection): readonly string[] =>
   simulcast?.direction === 'recv' && extensions.rid !== 0 ? simulcast.rids.filter(({ length }) => length <= ID_CHARACTERS_MAX) : [];
 
-/** How one kind of media is sent. */
+/** The negotiated parameters for sending one media kind. */
 export interface Sending {
   readonly mid: string;
   readonly codec: RtcCodec;
   readonly extensions: ExtensionIds;
-  /** By layer, null for one that the peer does not take or has paused; none: no simulcast. */
+  /** RIDs by layer, null for one that the peer declined or paused. Empty without simulcast. */
   readonly rids: readonly (string | null)[];
   readonly rateBpsMax: number | null;
 }
 
-/** What comes on one m-line. */
+/** The negotiated parameters for receiving on one m-line. */
 export interface Receiving extends Pick<RtcSection, 'mid' | 'codecs' | 'extensions' | 'source' | 'stream'> {
   readonly kind: MediaKind;
 }
@@ -180,7 +181,7 @@ export function agree({ sends }: Party, ours: readonly RtcSection[], theirs: rea
     if (!isMedia(kind) || other?.kind !== kind) continue;
     const { extensions, source, stream, rateBpsMax } = other;
     const shared = other.codecs.filter((codec) => own.codecs.some(({ name }) => isNamed(codec, name)));
-    // A peer that numbers formats anew should send ours (RFC 3264, 6.1), and may send its own.
+    // A peer that renumbers formats should send with the offered payload types (RFC 3264, 6.1), but may use its own.
     if (own.receives && other.sends && shared.length > 0)
       receiving.push({ kind, mid, codecs: [...shared, ...own.codecs], extensions, source, stream });
     const codec = shared.find((each) => canSend(sends, kind, each));

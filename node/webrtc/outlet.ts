@@ -1,6 +1,6 @@
-// Where all RTP of a peer connection leaves: headers with the extensions that were agreed on, transport-wide numbers, and
-// the memory of when each packet left, which makes an estimate of the peer's feedback. A packet is written in three steps,
-// in the one buffer of all links: `begin`, extensions of the sender's own, `payloadAt`; then `send`.
+// Sends all RTP of a peer connection. It writes headers with the negotiated extensions and transport-wide sequence
+// numbers, and remembers send times so that the peer's feedback can drive the bandwidth estimate. A packet is built in
+// the buffer that all links share: `begin`, any further extensions, `payloadAt`, and then `send`.
 
 import { senderReport } from '../media/rtcp-session.ts';
 import { unwrap16, write16, write24, write32 } from '../wire/big-endian.ts';
@@ -13,20 +13,20 @@ import { ID_CHARACTERS_MAX, type Sending } from './negotiation.ts';
 import type { KindSeries } from './series.ts';
 
 const EXTENSIONS_AT = RTP_HEADER_BYTES + 4;
-/** Three seconds of the richest profile. A power of two. */
+/** Three seconds of the highest-rate profile. Must be a power of two. */
 const REMEMBERED = 1_024;
 
-/** One SSRC of ours. */
+/** The state of one local SSRC. */
 export class Source {
   readonly ssrc: number;
   readonly series: KindSeries;
   readonly #firstTimestamp: number;
   readonly #ticksPerMs: number;
-  /** Of the next packet, beyond 16 bits. */
+  /** Extended sequence number of the next packet. */
   sequence: number;
   packets = 0;
   octets = 0;
-  /** The peer has reported on it, so it knows whose it is without MID and RID. */
+  /** The peer has sent a report about this SSRC, so MID and RID are no longer needed to identify it. */
   isKnown = false;
 
   constructor(ssrc: number, series: KindSeries, clockRateHz: number, random32: number) {
@@ -34,7 +34,7 @@ export class Source {
     this.series = series;
     this.#ticksPerMs = clockRateHz / 1000;
     this.#firstTimestamp = random32;
-    // In the lower half: who misses the first packets still knows SRTP's rollover counter.
+    // Starts in the lower half, so that a receiver that misses the first packets still infers the SRTP rollover counter.
     this.sequence = 1 + (random32 & 0x7ffe);
   }
 
@@ -50,18 +50,18 @@ export class Source {
   }
 }
 
-/** Short headers of extensions have room for numbers up to 14. */
+/** One-byte extension headers support IDs up to 14. */
 export const hasLongHeaders = ({ extensions }: Sending): boolean => Math.max(...Object.values(extensions)) > 14;
 
 export class Outlet {
   readonly out: Uint8Array;
-  /** When what is written now leaves. */
+  /** Send time of the packet being written. */
   nowMs = 0;
   readonly #link: Link;
   readonly #estimate: Estimate | null;
-  /** Quarters of a millisecond, which wrap. */
+  /** Send times in quarter milliseconds, which wrap. */
   readonly #sentQuarters: Int32Array;
-  /** Of the payloads; negative while the packet is said to be missing, 0 once it has arrived. */
+  /** Payload sizes. Negative while the packet is reported missing, and 0 once it has arrived. */
   readonly #sentBytes: Int16Array;
   #number = 1;
   #isNumbered = false;
@@ -88,12 +88,12 @@ export class Outlet {
     if (!source.isKnown) this.name(extensions.mid, mid);
   }
 
-  /** Where the value of the next extension will be. */
+  /** Offset of the next extension's value. */
   get valueAt(): number {
     return this.#at + (this.#isLong ? 2 : 1);
   }
 
-  /** Makes room for an extension, and returns where its value belongs. */
+  /** Adds an extension header and returns the offset of its value. */
   extend(id: number, bytes: number): number {
     const at = this.valueAt;
     if (this.#isLong) write16(this.out, this.#at, (id << 8) | bytes);
@@ -135,7 +135,7 @@ export class Outlet {
     this.#link.sendRtp(end);
   }
 
-  /** As `FeedbackListener.arrival`. */
+  /** Handles transport-wide feedback. See `FeedbackListener.arrival`. */
   takeArrival(sequence: number, atMs: number): void {
     const age = this.#number - unwrap16(sequence, this.#number);
     if (this.#estimate === null || age < 1 || age > REMEMBERED) return;

@@ -1,5 +1,5 @@
-// One peer connection from its first description to its end: it opens the link, writes and takes offers and answers, times the
-// phases of the join, and has a session of media from when the link is secured.
+// One peer connection, from its first description to its close. It opens the link, creates and applies offers and
+// answers, times the phases of the join, and starts a media session once the link is secured.
 
 import type { Clock } from '../base/clock.ts';
 import { networkCause } from '../base/network-cause.ts';
@@ -37,16 +37,16 @@ export class PeerConnection implements Peer, LinkListener {
   readonly #publishers = new Map<string, string | null>();
   #link: Link | null = null;
   #session: Session | null = null;
-  /** Descriptions are made one after the other. */
+  /** Serializes the creation of descriptions. */
   #describing: Promise<unknown> = Promise.resolve();
   #sections: readonly RtcSection[] | null = null;
   #version = 0;
   #remote: LinkParameters | null = null;
   #agreement: Agreement | null = null;
   #hasReducedRtcp = true;
-  /** The peer's, before there is a link. */
+  /** Remote candidates received before the link exists. */
   readonly #early: (string | null)[] = [];
-  /** Our own, null after the last; and how many of them the peer was told, -1 before their description. */
+  /** Local candidates, with null after the last. `#signaledCount` is the number sent to the peer, or -1 before their description. */
   #candidates: (string | null)[] = [];
   #told = -1;
   #onGathered: (() => void) | null = null;
@@ -77,7 +77,7 @@ export class PeerConnection implements Peer, LinkListener {
     const answer = this.#read(sdp, 'answer');
     if (answer === null) return;
     if (this.#link === null || this.#sections === null)
-      return this.failed({ side: 'target', cause: 'sdp-garbage', detail: 'an answer to no offer' });
+      return this.failed({ side: 'target', cause: 'sdp-garbage', detail: 'received an answer without an offer' });
     this.#apply(this.#link, this.#sections, answer);
     this.#signalled();
   }
@@ -90,7 +90,7 @@ export class PeerConnection implements Peer, LinkListener {
       if (link === null) return null;
       if (this.#remote !== null && this.#remote.ufrag !== offer.transport.ufrag) this.#forgetCandidates();
       const sections = answerSections(this.#party, offer.sections);
-      // The roles of DTLS stay as they are, whoever offers later.
+      // The DTLS roles never change, whichever side offers later.
       const ownSetup = this.#remote?.setup === 'active' ? 'passive' : 'active';
       this.#sections = sections;
       this.#apply(link, sections, offer);
@@ -142,7 +142,7 @@ export class PeerConnection implements Peer, LinkListener {
 
   #inTurn(describe: () => Promise<string | null>): Promise<string | null> {
     const text = this.#describing.then(() => (this.#isClosed ? null : describe()));
-    // Without its value, which would be kept for the life of the connection.
+    // The result is dropped, because it would otherwise be retained for the life of the connection.
     this.#describing = text.then(() => {});
     return text;
   }
@@ -195,21 +195,21 @@ export class PeerConnection implements Peer, LinkListener {
     if (theirs.hasAllCandidates) link.addCandidate(null);
   }
 
-  /** Load that was planned and will not flow is never passed over in silence. */
+  /** Reports any planned media that will not flow, so that missing load is never silent. */
   #judge({ sending, receiving }: Agreement, ours: readonly RtcSection[], theirs: readonly RtcSection[]): void {
     const { sends } = this.#party;
     const namesOf = ({ codecs }: RtcSection): string => [...new Set(codecs.map(({ name }) => name))].slice(0, 8).join(', ');
     const untaken = MEDIA_KINDS.filter((kind) => sends[kind] !== null && sending[kind] === null);
     const unknown = theirs.filter((section, index) => isMedia(section.kind) && section.sends && ours[index]?.isRejected);
     const complaints = [
-      ...untaken.map((kind) => `the server takes no ${kind} from us (${sentCodecs(sends, kind).join(', ')})`),
-      ...unknown.slice(0, 2).map((section) => `the server's ${section.kind} is in no format that is known here (${namesOf(section)})`),
+      ...untaken.map((kind) => `the server does not accept the offered ${kind} (${sentCodecs(sends, kind).join(', ')})`),
+      ...unknown.slice(0, 2).map((section) => `the server's ${section.kind} uses no supported format (${namesOf(section)})`),
     ];
     const isIdle = sending.audio === null && sending.video === null && receiving.length === 0;
     if (isIdle && complaints.length > 0) this.failed({ side: 'target', cause: 'sdp-refused', detail: complaints.join('; ') });
     else for (const complaint of complaints) this.#init.onTrouble('sdp-refused', complaint);
     if (sending.video?.rids.length === 0 && (sends.video?.layers.length ?? 0) > 1)
-      this.#init.onTrouble('sdp-refused', 'the server takes no simulcast, and gets the largest layer alone');
+      this.#init.onTrouble('sdp-refused', 'the server does not accept simulcast, so only the largest layer is sent');
   }
 
   async #describe(transport: LinkParameters, sections: readonly RtcSection[]): Promise<string | null> {
@@ -238,7 +238,7 @@ export class PeerConnection implements Peer, LinkListener {
     this.#told = -1;
   }
 
-  /** When offer and answer were there for the first time. */
+  /** Returns when the first offer/answer exchange completed, and records the signaling time once. */
   #signalled(): number {
     if (this.#signalledMs !== null) return this.#signalledMs;
     this.#signalledMs = this.#components.clock.nowMs();

@@ -1,5 +1,6 @@
-// The peer connections of a group, on what all groups of a worker share: one network, its links and one schedule. The first
-// group makes those and the last one closes them; they are kept by the worker's clock, as tests run several in one process.
+// Creates a group's peer connections on top of what all groups of a worker share: one network, its links and one
+// scheduler. The first group creates these and the last one closes them. They are keyed by the worker's clock, because
+// tests run several workers in one process.
 
 import type { Clock } from '../base/clock.ts';
 import type { GroupContext } from '../endpoints/endpoint.ts';
@@ -14,7 +15,7 @@ export interface PeersInit extends Pick<GroupContext<unknown>, 'clock' | 'record
   readonly onPair?: (quality: PairQuality) => void;
 }
 
-/** Errors that are the generator's own. A candidate without a route is an everyday thing. */
+/** Send errors that are the generator's fault. Others, such as a candidate without a route, are normal. */
 const OVERFLOWS = ['EAGAIN', 'ENOBUFS'];
 
 function createShared(clock: Clock) {

@@ -1,4 +1,5 @@
-// What a participant sends, by name. Rates are near those that browsers and the clients of SFUs choose for these sizes.
+// Named media profiles for publishing. The bitrates are close to those that browsers and SFU clients choose for these
+// resolutions.
 
 import type { AudioProfile, Profile, VideoLayer, VideoProfile } from './types.ts';
 

@@ -1,5 +1,6 @@
-// All that a peer connection sends, and what it makes of the peer's feedback: when frames are due (absolute times, so nothing
-// drifts), and how the rate that link and server allow is shared: sound first, then the layers of video from the smallest.
+// The sending side of a peer connection, including its reaction to the peer's feedback. Frames are scheduled at
+// absolute times, so they never drift. The bitrate that link and server allow goes to audio first, and then to the
+// video layers from the smallest up.
 
 import type { Rng } from '../base/rng.ts';
 import type { ReportBlock, SenderReport } from '../wire/rtcp.ts';
@@ -15,14 +16,14 @@ import type { PeerSeries } from './series.ts';
 import type { MediaKind, Profile, VideoLayer } from './types.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
-/** An upper layer rests when it would get less of its rate; the lowest never gets less than the least. */
+/** An upper layer pauses if it would get less than this fraction of its bitrate. The lowest layer always gets the minimum. */
 const LAYER_SHARE_MIN = 0.4;
 const VIDEO_BPS_MIN = 30_000;
 
-/** What a participant and its server want, which they may say before anything is sent. */
+/** Sending preferences of the participant and its server, which may be set before anything is sent. */
 export interface Wishes {
   isTalking: boolean;
-  /** A bit for each. */
+  /** A bit mask, one bit per layer. */
   unwantedLayers: number;
 }
 
@@ -45,11 +46,11 @@ export class Publisher implements FeedbackListener {
   readonly #encodings: readonly Encoding[];
   readonly #sources: readonly Source[];
   #audioDueMs = NEVER;
-  /** Not yet on the grid. */
+  /** Not yet rounded to the scheduler's grid. */
   #videoDueMs = NEVER;
   #isBursting = false;
   #unwantedLayers = 0;
-  /** By REMB, and by the description. */
+  /** Limits from REMB and from the description. */
   #limitBps = NEVER;
   #videoBpsMax = NEVER;
   #hasArrivals = false;
@@ -82,7 +83,7 @@ export class Publisher implements FeedbackListener {
     this.#videoBpsMax = video?.rateBpsMax ?? NEVER;
     this.#microphone?.setSending(audio);
     const layers = this.#profile.video?.layers ?? [];
-    // Who takes no simulcast gets the largest layer alone.
+    // A peer without simulcast gets only the largest layer.
     const isSingle = video?.rids.length === 0;
     for (const [index, encoding] of this.#encodings.entries()) {
       const rid = isSingle && index === 0 ? '' : (video?.rids[index] ?? null);
@@ -95,12 +96,12 @@ export class Publisher implements FeedbackListener {
     return this.#audioDueMs !== NEVER || this.#encodings.some((_, index) => this.#wantedBps(index) > 0);
   }
 
-  /** Before feedback is read: what it makes us send leaves now. */
+  /** Must be called before feedback is handled, because the packets that it triggers are sent immediately. */
   setNow(nowMs: number): void {
     this.#outlet.nowMs = nowMs;
   }
 
-  /** Sends what is due, and returns when more is. */
+  /** Sends what is due, and returns the next due time. */
   turn(nowMs: number): number {
     this.setNow(nowMs);
     for (; this.#audioDueMs <= nowMs; this.#audioDueMs += AUDIO_FRAME_MS)
@@ -156,7 +157,7 @@ export class Publisher implements FeedbackListener {
       .map((source) => source.report(nowMs));
   }
 
-  /** False: it is about none of our streams. */
+  /** Returns false if the block is not about a local stream. */
   takeReport({ ssrc, fractionLost }: ReportBlock, atMs: number): boolean {
     const source = this.#sources.find((each) => each.ssrc === ssrc);
     if (source === undefined) return false;
@@ -179,7 +180,7 @@ export class Publisher implements FeedbackListener {
     this.#encodingOf(ssrc)?.wantKeyFrame();
   }
 
-  /** 0 lifts the limit. */
+  /** 0 removes the limit. */
   rateLimit(rateBps: number): void {
     this.#limitBps = rateBps || NEVER;
   }

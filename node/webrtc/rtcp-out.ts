@@ -1,5 +1,6 @@
-// How a peer connection's RTCP leaves: feedback by itself where the peer has agreed to that (RFC 5506), else behind a report.
-// A packet is about one stream, as a browser's is: Janus takes all of it for the stream that its first report names.
+// Sends a peer connection's RTCP. Feedback is sent alone if reduced-size RTCP was negotiated (RFC 5506), and after a
+// report otherwise. As in browsers, each packet concerns one stream, because Janus attributes a whole packet to the
+// stream in its first report.
 
 import { write32 } from '../wire/big-endian.ts';
 import { type ReportBlock, type RtcpPacket, SDES_CNAME, type SenderReport, writeRtcp } from '../wire/rtcp.ts';
@@ -22,7 +23,10 @@ export class RtcpOut {
     this.#cname = name;
   }
 
-  /** Where in `out` one part of feedback is written. `blockOf`: the stream that it is about, where it is about one. */
+  /**
+   * Starts a packet and returns the offset in `out` for one feedback message. `blockOf` supplies the report block of
+   * the stream concerned, if any.
+   */
   begin(blockOf?: () => ReportBlock | null): number {
     if (this.isReduced) return 0;
     const block = blockOf?.() ?? null;

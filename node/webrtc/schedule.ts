@@ -1,19 +1,19 @@
-// When each peer connection of a worker has its turn: one entry of the packet engine's wheel for all that it sends, so its
-// packets leave together. It also knows whether the generator kept up (P8). Pure: time comes in.
+// Schedules the peer connections of a worker. Each has a single timer wheel entry, so its packets leave together. The
+// scheduler also tracks whether the generator kept up. It does no I/O, and time is passed in.
 
 import { LATENESS_P95_MS_MAX } from '../media/engine.ts';
 import { SKIP_MS } from '../media/pacer.ts';
 import { LatenessMeter } from '../media/series-counts.ts';
 import { Wheel } from '../media/wheel.ts';
 
-/** Due times are multiples of this: waking up costs as much as ten packets, and a browser's pacer ticks no finer. */
+/** Due times are rounded up to this. A wake-up costs as much as ten packets, and a browser's pacer is no finer. */
 const GRID_MS = 5;
 const HORIZON_MS = 50;
 
 export const onGrid = (ms: number): number => Math.ceil(ms / GRID_MS) * GRID_MS;
 
 export interface Scheduled {
-  /** Does what is due, and says when it is due again. */
+  /** Does the due work and schedules the next run. */
   turn(nowMs: number): void;
 }
 
@@ -25,10 +25,10 @@ export class Schedule {
   readonly #lateness = new LatenessMeter();
   #hasLeftOut = false;
   #nowMs: number;
-  /** What `advance` has promised. */
+  /** The time that `advance` last returned. */
   #quietUntilMs = Number.POSITIVE_INFINITY;
 
-  /** `wake`: `advance` is wanted sooner than it said. */
+  /** `wake` requests an `advance` earlier than the time it returned. */
   constructor(nowMs: number, wake: () => void) {
     this.#wheel = new Wheel(nowMs);
     this.#nowMs = nowMs;
@@ -52,7 +52,7 @@ export class Schedule {
     if (dueMs < this.#quietUntilMs) this.#wake();
   }
 
-  /** Returns when it wants to be called again. */
+  /** Returns the time at which it must be called again. */
   advance(nowMs: number): number {
     this.#nowMs = nowMs;
     this.#quietUntilMs = Number.NEGATIVE_INFINITY;
@@ -63,18 +63,18 @@ export class Schedule {
 
   readonly #fire = (id: number): void => this.#members[id]?.turn(this.#nowMs);
 
-  /** Counts a frame that is so late, and says whether it is still to be sent. */
+  /** Records a frame's lateness, and returns whether it should still be sent. */
   admit(lateMs: number): boolean {
     this.#lateness.add(lateMs);
     this.#hasLeftOut ||= lateMs > SKIP_MS;
     return lateMs <= SKIP_MS;
   }
 
-  /** Why the generator has shaped what was measured since the last time; null: it has not. */
+  /** Returns the reason that the generator tainted the measurements since the last call, or null. */
   takeTaint(): string | null {
     const isLate = this.#lateness.takePercentile(95) > LATENESS_P95_MS_MAX;
     const hasLeftOut = this.#hasLeftOut;
     this.#hasLeftOut = false;
-    return hasLeftOut ? `media left out: it was more than ${SKIP_MS} ms late` : isLate ? 'media sent late' : null;
+    return hasLeftOut ? `media skipped: it was more than ${SKIP_MS} ms late` : isLate ? 'media sent late' : null;
   }
 }

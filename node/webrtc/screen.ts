@@ -1,17 +1,17 @@
-// What a person would see of one video. A frame can be shown when it and all before it, back to a key frame, are whole: packets
-// behind a gap wait until that is repaired, and after one that is not, nothing is shown until the next key frame. The picture
-// is frozen when the next frame takes three times as long as the timestamps lead to expect, and 150 ms longer at least: the
-// rule of W3C's `freezeCount`. No jitter buffer is assumed.
+// Models what a viewer would see of one video, without a jitter buffer. A frame is displayable if it and all frames
+// back to a keyframe are complete. Packets after a gap wait for its repair, and an unrepaired gap blocks the video
+// until the next keyframe. As in W3C's `freezeCount`, a freeze is a frame interval at least three times the expected
+// one, and at least 150 ms longer.
 
 const TICKS_PER_MS = 90;
 const FREEZE_MS_MIN = 150;
-/** A standstill that has not ended counts after this: until then the publisher may have left, and the word of it be on its way. */
+/** An ongoing freeze counts only after this long, because the publisher may have left and the notification may still be in flight. */
 const UNENDED_MS_MIN = 1_000;
 const HELD_MAX = 2_000;
-/** LiveKit ends a video with black key frames of 8 or 2 lines, which are not its size. */
+/** LiveKit ends a video with black keyframes of 8 or 2 lines, which do not reflect its resolution. */
 const BLANK_HEIGHT_MAX = 16;
 
-/** In place of a key frame's height. */
+/** Sentinel values for a keyframe's height. */
 export const NO_KEY = -1;
 export const NO_PAYLOAD = -2;
 
@@ -29,16 +29,16 @@ export interface Seen {
 }
 
 export class Screen {
-  /** Of the last key frame that told it. */
+  /** Height from the last keyframe that specified one. */
   height = 0;
   needsKey = true;
   readonly #listener: ScreenListener;
   readonly #held = new Map<number, { readonly timestamp: number; readonly isLast: boolean; readonly keyHeight: number }>();
-  /** The packet whose turn it is. */
+  /** Sequence number of the next packet to decode. */
   #next = -1;
   #timestamp = 0;
   #isInFrame = false;
-  /** NaN before the first frame, and the pace before the second. */
+  /** NaN before the first frame. `#paceMs` is NaN before the second. */
   #shownMs = Number.NaN;
   #shownTimestamp = 0;
   #paceMs = Number.NaN;
@@ -56,12 +56,12 @@ export class Screen {
     return !Number.isNaN(this.#shownMs);
   }
 
-  /** Each packet once, in any order. */
+  /** Accepts each packet once, in any order. */
   take(sequence: number, timestamp: number, isLast: boolean, keyHeight: number, atMs: number): void {
     if (sequence < this.#next) return;
     if (sequence === this.#next) this.#decode(timestamp, isLast, keyHeight, atMs);
     else {
-      // A key frame needs nothing before it, but for its own beginning.
+      // A keyframe does not depend on earlier packets, except for its own first packets.
       const isNewKey = keyHeight >= 0 && (timestamp !== this.#timestamp || this.needsKey);
       if (isNewKey || this.#held.size >= HELD_MAX) this.#skipTo(sequence);
       this.#held.set(sequence, { timestamp, isLast, keyHeight });
@@ -69,7 +69,7 @@ export class Screen {
     this.goOn(atMs);
   }
 
-  /** As far as nothing is waited for; to be called when something was given up. */
+  /** Decodes held packets up to the next awaited one. Must be called after giving up on a packet. */
   goOn(atMs: number): void {
     while (this.#held.size > 0) {
       const packet = this.#held.get(this.#next);
@@ -81,7 +81,7 @@ export class Screen {
     }
   }
 
-  /** Another SSRC goes on with other numbers. */
+  /** Restarts for a new SSRC. */
   restart(): void {
     this.#held.clear();
     this.#skipTo(-1);
@@ -97,7 +97,7 @@ export class Screen {
   #decode(timestamp: number, isLast: boolean, keyHeight: number, atMs: number): void {
     this.#next++;
     if (keyHeight === NO_PAYLOAD) return;
-    // A server that drops upper layers may drop the marker with them.
+    // A server that drops upper layers may drop the marker bit with them.
     if (this.#isInFrame && timestamp !== this.#timestamp) this.#show(atMs);
     if (keyHeight >= 0) this.needsKey = false;
     if (keyHeight > (this.height === 0 ? 0 : BLANK_HEIGHT_MAX)) this.height = keyHeight;
@@ -115,7 +115,7 @@ export class Screen {
       this.#heightSum += this.height;
       if (Number.isNaN(this.#paceMs)) this.#paceMs = Math.min(Math.abs(stepMs), UNENDED_MS_MIN);
       if (this.#maybeFreeze(atMs, 0)) this.#listener.freeze(atMs - this.#shownMs);
-      // One long step hardly changes what is expected; a lower frame rate does within a few frames.
+      // One long interval barely changes the expected interval, but a lower frame rate does within a few frames.
       this.#paceMs += (Math.min(Math.abs(stepMs), this.#freezeMs()) - this.#paceMs) / 8;
     } else {
       this.#spanStartMs = atMs;
@@ -136,12 +136,15 @@ export class Screen {
     return true;
   }
 
-  /** Since the last time; null: there never was a picture. `isEnd`: a freeze that goes on is told with what it has lasted. */
+  /**
+   * Returns the statistics since the last call, or null if no frame was ever shown. With `isEnd`, an ongoing freeze is
+   * reported with its duration so far.
+   */
   takeSeen(nowMs: number, isEnd: boolean): Seen | null {
     if (!this.hasPicture) return null;
     const isFrozen = this.#maybeFreeze(nowMs, UNENDED_MS_MIN);
     if (isFrozen && isEnd) this.#listener.freeze(nowMs - this.#shownMs);
-    // What follows the last frame belongs to the next span, which will know whether it was a freeze.
+    // The time after the last frame belongs to the next interval, which can tell whether it was a freeze.
     const untilMs = Math.max(this.#spanStartMs, isFrozen ? nowMs : this.#shownMs);
     const meanHeight = this.#heightSum / Math.max(1, this.#frames);
     const seen = { spanMs: untilMs - this.#spanStartMs, frames: this.#frames, meanHeight, frozenMs: this.#frozenMs };

@@ -1,4 +1,4 @@
-// The metrics of metrics.ts, resolved once for a group. What is counted for each packet is a plain number until `flush`.
+// Resolves the series of metrics.ts once per group. Per-packet counts accumulate in plain numbers until `flush`.
 
 import type { Recorder } from '../report/stats-types.ts';
 import type { MediaKind } from './types.ts';
@@ -56,7 +56,7 @@ export function createPeerSeries(recorder: Recorder) {
 export type PeerSeries = ReturnType<typeof createPeerSeries>;
 export type KindSeries = ReturnType<typeof createKindSeries>;
 
-/** So many of all, to a rate. */
+/** Adds `some` true samples out of `all` to a rate. */
 export function addShare(rate: ReturnType<Recorder['rate']>, some: number, all: number): void {
   if (some > 0) rate.add(true, some);
   if (all > some) rate.add(false, all - some);

@@ -1,5 +1,5 @@
-// The media of a peer connection whose link is secured: its publisher and subscriber, the RTCP between them and the peer, and
-// the chores that come round. Everything is done in its turns of the schedule, or when a packet comes.
+// The media session of a secured peer connection: its publisher and subscriber, their RTCP exchange with the peer, and
+// the periodic tasks. All work happens when the scheduler runs it or when a packet arrives.
 
 import type { Clock } from '../base/clock.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
@@ -13,16 +13,16 @@ import { onGrid, type Scheduled } from './schedule.ts';
 import { Subscriber, type SubscriberInit } from './subscriber.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
-/** Congestion feedback goes out each time; reports and intervals are counted in these. */
+/** Congestion feedback is sent on every tick. Report and interval lengths are counted in ticks. */
 const CHORE_MS = 100;
 const REPORT_CHORES = 10;
 const INTERVAL_CHORES = 50;
-/** A dropped packet is given up, and its freeze ends, so much later at most: perhaps in the next interval. */
+/** A locally dropped packet can affect the measurements for this many ticks, possibly into the next interval. */
 const AFTERMATH_CHORES = 20;
 const ASK_AGAIN_MS = 20;
-/** Receivers report every five seconds at least, give or take a half. */
+/** Receivers report at least every five seconds, randomized by up to 50%. */
 const UNHEARD_MS = 15_000;
-/** Until one was measured. */
+/** Assumed until a round-trip time is measured. */
 const ROUND_TRIP_MS = 100;
 
 export interface SessionInit extends PublisherInit, Pick<SubscriberInit, 'peer' | 'publishers' | 'onPair'> {
@@ -40,10 +40,10 @@ export class Session implements Scheduled {
   #askMs = NEVER;
   #choreMs: number;
   #chores = 0;
-  /** The socket's drops that cannot bear on this interval, and on the next. */
+  /** The socket's drop counts at the points after which drops affect this interval and the next. */
   #drops: number;
   #nextDrops = 0;
-  /** Of the peer's last RTCP, or since when there is something to report on; NEVER once its silence was told. */
+  /** Time of the peer's last RTCP, or of the start of sending. NEVER once the silence has been reported. */
   #heardMs: number;
   #isClosed = false;
 
@@ -70,7 +70,7 @@ export class Session implements Scheduled {
     return this.#measuredMs() ?? ROUND_TRIP_MS;
   }
 
-  /** Who only receives gets no reports, and knows it from ICE. */
+  /** A receive-only session gets no reports, and uses the round-trip time from ICE. */
   #measuredMs(): number | null {
     return this.#roundTrips.roundTripMs ?? this.#init.link.roundTripMs;
   }
@@ -119,21 +119,21 @@ export class Session implements Scheduled {
   #doChores(nowMs: number): void {
     const missed = Math.floor((nowMs - this.#choreMs) / CHORE_MS);
     this.#choreMs += (missed + 1) * CHORE_MS;
-    // After a stall of our own, what came meanwhile is still unread: it is not missing.
+    // After a local stall, packets that arrived meanwhile are unread, not missing.
     if (missed >= REPORT_CHORES / 2) return;
     this.#chores++;
     this.subscriber.tellCongestion(nowMs);
     if ((this.#chores + AFTERMATH_CHORES) % INTERVAL_CHORES === 0) this.#nextDrops = this.#init.link.drops();
     if (this.#chores % INTERVAL_CHORES === 0) this.#endInterval(nowMs, false);
     if (this.#chores % REPORT_CHORES !== REPORT_CHORES / 2) return;
-    // As browsers: on video each second, on sound every five.
+    // As in browsers: every second for video, and every five seconds for audio.
     const kinds = this.#chores % INTERVAL_CHORES < REPORT_CHORES ? MEDIA_KINDS : (['video'] as const);
     for (const kind of kinds) this.#rtcp.report(this.#publisher.reports(kind, nowMs), this.subscriber.blocks(kind, nowMs), false);
     this.subscriber.watch(nowMs, false);
     if (!this.#publisher.isSending) this.#heardMs = nowMs;
     if (nowMs - this.#heardMs < UNHEARD_MS) return;
     this.#heardMs = NEVER;
-    this.#init.peer.onTrouble('no-feedback', `no RTCP for ${UNHEARD_MS / 1000} s: what is published may not arrive`);
+    this.#init.peer.onTrouble('no-feedback', `no RTCP for ${UNHEARD_MS / 1000} s: the published media may not be arriving`);
   }
 
   #endInterval(nowMs: number, isEnd: boolean): void {
@@ -144,7 +144,7 @@ export class Session implements Scheduled {
     this.#drops = this.#nextDrops;
   }
 
-  /** Says goodbye, and records the last interval. */
+  /** Sends an RTCP BYE and records the last interval. */
   close(nowMs: number): void {
     this.#isClosed = true;
     this.#init.schedule.leave(this.#id);

@@ -1,5 +1,5 @@
-// All that a peer connection receives: which track a packet belongs to (RFC 8843, 9.2: by the SSRC that was told, by its MID,
-// by its format), tracks that come and go, and whether what should come does.
+// The receiving side of a peer connection. It assigns packets to tracks (RFC 8843, 9.2: by signaled SSRC, by MID, then
+// by payload type), adds and removes tracks, and checks that the expected media arrives.
 
 import { read32 } from '../wire/big-endian.ts';
 import type { ReportBlock, SenderReport } from '../wire/rtcp.ts';
@@ -12,21 +12,24 @@ import type { PeerSeries } from './series.ts';
 import { type Path, Track } from './track.ts';
 import type { MediaKind, PairQuality, PeerInit } from './types.ts';
 
-/** A track keeps its SSRC while that lives: longer than the pauses of DTX. */
+/** A track keeps its SSRC unless it has been silent for this long, which exceeds the pauses of DTX. */
 const TAKEN_MS = 500;
-/** Nothing on any track for so long: the server has stopped. One track may rest, as servers pause who is not on the screen. */
+/**
+ * Silence on all tracks for this long means that the server has stopped. A single track may pause, because servers
+ * pause off-screen participants.
+ */
 const STOPPED_MS = 5_000;
-/** Who leaves before its time-out has still waited in vain, after so long. */
+/** A participant that leaves before the timeout still reports missing media if it has waited this long. */
 const IN_VAIN_MS = 3_000;
 const SSRCS_MAX = 1_024;
-/** Packets that the word of their end has overtaken begin nothing (RFC 3550, 6.2.1). */
+/** Packets that arrive this soon after their SSRC ended do not start a new stream (RFC 3550, 6.2.1). */
 const STRAGGLE_MS = 1_000;
-/** What mediasoup probes a link with. */
+/** The SSRC and payload type of mediasoup's bandwidth probes. */
 const PROBE = { ssrc: 1_234, type: 127 };
 
 export interface SubscriberInit {
   readonly peer: Pick<PeerInit, 'name' | 'timeoutMs' | 'onMedia' | 'onScore' | 'onTrouble'>;
-  /** By mid, as `Peer.namePublisher` was told. */
+  /** Publisher names by MID, as passed to `Peer.setPublisher`. */
   readonly publishers: ReadonlyMap<string, string | null>;
   readonly rtcp: RtcpOut;
   readonly series: PeerSeries;
@@ -39,7 +42,7 @@ export class Subscriber {
   readonly #congestion: CongestionFeedback;
   #tracks: Track[] = [];
   readonly #bySsrc = new Map<number, Track>();
-  /** By SSRC. */
+  /** End times, by SSRC. */
   readonly #endedMs = new Map<number, number>();
   #hasMedia = false;
   #hasStopped = false;
@@ -67,7 +70,7 @@ export class Subscriber {
     this.#congestion.setLines(lines);
   }
 
-  /** The line's publisher is gone; what comes on it from now on is another's. */
+  /** The m-line's publisher has left, so later packets belong to another one. */
   vacate(mid: string, nowMs: number, isExpected: boolean): void {
     this.#tracks = this.#tracks.map((track) => {
       if (track.line.mid !== mid) return track;
@@ -78,7 +81,7 @@ export class Subscriber {
     });
   }
 
-  /** It ended with its last packet, whenever we heard of that. */
+  /** The track's last interval ends at its last packet, not when its end was signaled. */
   #retire(track: Track): void {
     this.#endInterval(track, track.lastMs, true);
     for (const [ssrc, each] of this.#bySsrc) if (each === track) this.#bySsrc.delete(ssrc);
@@ -90,7 +93,7 @@ export class Subscriber {
     this.#endedMs.set(ssrc, nowMs);
   }
 
-  /** True: `ask` has something to do. */
+  /** Returns true if `requestRepairs` has work to do. */
   take(bytes: Uint8Array, start: number, end: number, atMs: number): boolean {
     const { series, peer } = this.#init;
     const from = rtpPayloadStart(bytes, start, end);
@@ -154,7 +157,7 @@ export class Subscriber {
     return track?.ssrc === (ssrc | 0) ? track : undefined;
   }
 
-  /** Asks for what is missing; true: something still is. */
+  /** Sends NACKs and keyframe requests. Returns true if anything is still missing. */
   ask(nowMs: number): boolean {
     const wanting = this.#tracks.filter(({ isWanting }) => isWanting);
     for (const track of wanting) track.ask(this.#init.rtcp, nowMs);
@@ -171,7 +174,7 @@ export class Subscriber {
     return this.#tracks.flatMap((track) => (track.line.kind === kind ? (track.block(nowMs) ?? []) : []));
   }
 
-  /** Tells, once each, what has not begun in time and that everything has stopped. */
+  /** Reports tracks that did not start in time, and that all media has stopped, once each. */
   watch(nowMs: number, isEnd: boolean): void {
     const { peer, publishers } = this.#init;
     for (const track of this.#tracks) {
@@ -179,17 +182,17 @@ export class Subscriber {
       if (!track.isUnjudged || waitedMs < (isEnd ? Math.min(IN_VAIN_MS, peer.timeoutMs) : peer.timeoutMs)) continue;
       track.isUnjudged = false;
       const { kind, mid, source } = track.line;
-      const what = `${kind} of ${this.#publisherOf(track)} in ${Math.round(waitedMs / 1000)} s`;
-      // A line that names nobody may be a seat that is still empty.
+      const what = `${kind} from ${this.#publisherOf(track)} within ${Math.round(waitedMs / 1000)} s`;
+      // An m-line with no named publisher may be an unused slot.
       const isPromised = publishers.has(mid) ? publishers.get(mid) !== null : source !== null || !this.#hasMedia;
       if (track.ssrc === null && isPromised) peer.onTrouble('no-media', `connected, but no ${what}`);
       if (track.ssrc !== null && track.screen?.hasPicture === false)
-        peer.onTrouble('no-key-frame', `packets, but no whole key frame in the ${what}`);
+        peer.onTrouble('no-key-frame', `packets arrived, but no complete keyframe in the ${what}`);
     }
     const hadStopped = this.#hasStopped;
     this.#hasStopped = this.#isStopped(nowMs);
     if (this.#hasStopped && !hadStopped)
-      peer.onTrouble('media-stopped', `nothing has come for ${STOPPED_MS / 1000} s, and nobody said that it would end`);
+      peer.onTrouble('media-stopped', `no media for ${STOPPED_MS / 1000} s, although no stream was signaled as ended`);
   }
 
   #isStopped(nowMs: number): boolean {

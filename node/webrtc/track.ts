@@ -1,5 +1,5 @@
-// What comes on one m-line: one publisher's sound or video, from one SSRC at a time. It asks for packets and key frames as a
-// browser does, and records the quality of each interval. Whose a packet is, subscriber.ts decides.
+// One received track: a publisher's audio or video on one m-line, from one SSRC at a time. It requests retransmissions
+// and keyframes as a browser does, and records the quality of each interval. subscriber.ts assigns the packets.
 
 import { mosOf, outageMos } from '../media/emodel.ts';
 import { RtcpSession } from '../media/rtcp-session.ts';
@@ -16,30 +16,30 @@ import { NO_KEY, NO_PAYLOAD, Screen, type ScreenListener } from './screen.ts';
 import { addShare, type KindSeries, type PeerSeries } from './series.ts';
 import { videoScore } from './video-score.ts';
 
-/** How long a packet is waited for: when it can be asked for, and when it can only be late. */
+/** How long to wait for a missing packet, with and without retransmission. */
 const REPAIR_MS = 1_000;
 const DISORDER_MS = 200;
 const KEY_AGAIN_MS = 500;
-/** Shorter spans tell no rates. */
+/** Shorter intervals give no meaningful rates. */
 const SPAN_MS_MIN = 1_000;
 
 export interface Path {
   roundTripMs(): number;
-  /** Our own socket dropped packets: loss and what follows from it are not the target's. */
+  /** Whether the local socket dropped packets, in which case loss and its effects are not the target's fault. */
   hasDropped(): boolean;
 }
 
 export class Track implements ScreenListener {
   line: Receiving;
-  /** From then on it could come. */
+  /** The time from which media could arrive. */
   readonly sinceMs: number;
   readonly gaps = new Gaps();
   readonly screen: Screen | null;
   rtcp = new RtcpSession();
-  /** Signed, as `read32` gives it; null before the first packet. */
+  /** Signed, as `read32` returns it. Null before the first packet. */
   ssrc: number | null = null;
   lastMs = Number.NEGATIVE_INFINITY;
-  /** Nobody has said yet whether it began as it should. */
+  /** The check that the track started in time is still pending. */
   isUnjudged = true;
   readonly #series: PeerSeries;
   readonly #path: Path;
@@ -47,13 +47,13 @@ export class Track implements ScreenListener {
   #codec: RtcCodec;
   #format: PictureFormat | undefined;
   #lastTimestamp = 0;
-  /** When the first packet with that timestamp came. */
+  /** Arrival time of the first packet with that timestamp. */
   #timestampMs = Number.NaN;
   #jitterMs = 0;
-  /** Of the interval: the running jitter forgets within a second. */
+  /** Sum for the interval's mean, because the running jitter decays within a second. */
   #jitterSumMs = 0;
   #timed = 0;
-  /** How far the stream has fallen behind its timestamps of late, and the packets that were too far behind to be played. */
+  /** How far the stream has recently lagged its timestamps, and the number of packets that were too late to play. */
   #behindMs = 0;
   #overdue = 0;
   #bytes = 0;
@@ -77,7 +77,7 @@ export class Track implements ScreenListener {
     return this.line.codecs.find(({ payloadType, repairType }) => payloadType === type || repairType === type);
   }
 
-  /** The packet begins at `start`; its payload, without padding, is bytes[from, to). */
+  /** The packet starts at `start`, and its payload without padding is bytes[from, to). */
   take(bytes: Uint8Array, start: number, from: number, to: number, atMs: number): void {
     const markerAndType = bytes[start + 1] as number;
     const codec = this.codecOf(markerAndType & 0x7f);
@@ -87,7 +87,8 @@ export class Track implements ScreenListener {
     counts.packets_received++;
     counts.bytes_received += to - start;
     if (codec === undefined) this.#series.reject('payload-type');
-    // Senders probe the link with padding on the repair stream. An unknown format is numbered with the others.
+    // Senders probe the link with padding on the RTX stream. A packet with an unknown payload type still uses a
+    // sequence number.
     if (isRepair ? to - from < 2 : codec === undefined && ssrc !== this.ssrc) return;
     if (!isRepair && ssrc !== this.ssrc) this.#begin(ssrc, atMs);
     if (codec !== undefined && codec !== this.#codec) {
@@ -124,14 +125,14 @@ export class Track implements ScreenListener {
     this.ssrc = ssrc;
   }
 
-  /** RFC 3550, A.8, between frames. As in browsers, a jump of five seconds is the sender's and no jitter. */
+  /** Updates the jitter between frames (RFC 3550, A.8). As in browsers, a jump of five seconds is a discontinuity, not jitter. */
   #time(timestamp: number, atMs: number): void {
     if (timestamp === this.#lastTimestamp) return;
     const stepMs = (((timestamp - this.#lastTimestamp) | 0) * 1000) / this.#codec.clockRateHz;
     const offMs = atMs - this.#timestampMs - stepMs;
     if (Math.abs(offMs) < 5_000) {
       this.#jitterMs += (Math.abs(offMs) - this.#jitterMs) / 16;
-      // What was held up comes in a bunch. A lag that stays is a longer way or another source, and is forgotten.
+      // Delayed packets arrive in a burst. A persistent lag is a longer route or a new source, and decays.
       const isBunched = offMs < -stepMs / 2;
       this.#behindMs = Math.max(0, this.#behindMs * (isBunched ? 1 : 0.9) + offMs);
       if (isBunched && this.#behindMs > DISORDER_MS) this.#overdue++;
@@ -142,7 +143,7 @@ export class Track implements ScreenListener {
     this.#timestampMs = atMs;
   }
 
-  /** There is something to ask for or to give up. A sender that has stopped is not asked for key frames. */
+  /** Whether there is something to request or to give up on. A sender that has stopped gets no keyframe requests. */
   get isWanting(): boolean {
     return this.gaps.isWaiting || (this.screen?.needsKey === true && this.lastMs > this.#keyAskedMs);
   }
@@ -174,7 +175,7 @@ export class Track implements ScreenListener {
     return this.rtcp.block({ ssrc: this.ssrc, expected, received, highestSequence: highest, jitterTicks }, nowMs);
   }
 
-  /** Records the interval, and returns its score where it has one. Silence has none, unless it is an outage. */
+  /** Records the interval and returns its score, if any. Silence has no score unless it is an outage. */
   endInterval(nowMs: number, isEnd: boolean, isOutage: boolean): number | null {
     const spanMs = nowMs - this.#spanStartMs;
     if (this.ssrc === null || (spanMs < SPAN_MS_MIN && !isEnd)) return null;

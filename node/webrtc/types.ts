@@ -1,5 +1,5 @@
-// A peer connection as signalling sees it: offers, answers and candidates as text, much as a browser has them. It sends
-// what its profile says as soon as it may, and measures whatever comes, by itself.
+// The interface of a peer connection for signaling: offers, answers and candidates as text, much as in a browser. It
+// automatically sends its profile's media as soon as it can, and measures all media that it receives.
 
 import type { Rng } from '../base/rng.ts';
 import type { PictureHeight, VideoCodec } from '../wire/pictures/types.ts';
@@ -7,30 +7,30 @@ import type { Channel, LinkFailure, LinkInit } from './link/types.ts';
 
 export type MediaKind = 'audio' | 'video';
 
-/** Opus, a packet every 20 ms. */
+/** Opus, with one packet every 20 ms. */
 export interface AudioProfile {
-  /** Of the payloads. */
+  /** Payload bitrate. */
   readonly rateBps: number;
-  /** Who is silent sends a packet every 400 ms only. */
+  /** With DTX, a silent participant sends only one packet every 400 ms. */
   readonly hasDtx: boolean;
 }
 
 export interface VideoLayer {
   readonly height: PictureHeight;
-  /** Of the payloads, where the link carries it. */
+  /** Payload bitrate, if the link allows it. */
   readonly rateBps: number;
 }
 
 export interface VideoProfile {
-  /** By preference; the first of the peer's description is sent. */
+  /** In order of preference. The first match in the peer's description is sent. */
   readonly codecs: readonly VideoCodec[];
-  /** The smallest first. Several are simulcast, with the RIDs q, h and f. */
+  /** Smallest first. Several layers are sent as simulcast, with the RIDs q, h and f. */
   readonly layers: readonly VideoLayer[];
   readonly framesPerSecond: number;
   readonly isLayered: boolean;
-  /** Null: at the start and on request only, as browsers do. */
+  /** If null, keyframes are sent only at the start and on request, as in browsers. */
   readonly keyEveryMs: number | null;
-  /** Follows the estimate of the link; else the rate stays whatever happens. */
+  /** Follows the bandwidth estimate. Otherwise the bitrate is constant. */
   readonly isAdaptive: boolean;
 }
 
@@ -40,50 +40,53 @@ export interface Profile {
 }
 
 export interface PeerInit extends Pick<LinkInit, 'toward' | 'iceServers' | 'isRelayOnly' | 'ports' | 'channels' | 'timeoutMs' | 'mile'> {
-  /** Of the participant: its CNAME and stream, and the subscriber among the worst pairs. */
+  /** The participant's name, used as its CNAME and stream ID and in the worst pairs. */
   readonly name: string;
   readonly rng: Rng;
-  /** Phases of the join count from here. */
+  /** The join phases are measured from this time. */
   readonly dueMs: number;
   readonly sends: Profile;
-  /** Streams that an offer of ours asks for; the first of a kind shares its m-line with what is sent. An answer takes all. */
+  /** The streams that a local offer requests. The first of each kind shares its m-line with the sent track. An answer accepts all. */
   readonly receives: Readonly<Record<MediaKind, number>>;
-  /** Trickle: descriptions do not wait for candidates, which come here after them, of the first m-line; null after the last. */
+  /**
+   * Enables trickle ICE: descriptions do not wait for candidates, which are passed here afterwards for the first
+   * m-line. Null marks the end.
+   */
   readonly onCandidate?: (line: string | null, mid: string) => void;
-  /** Once: ICE and DTLS are through. */
+  /** Called once, when ICE and DTLS have completed. */
   readonly onConnected: () => void;
-  /** Once: the first packet of media has come. */
+  /** Called once, when the first media packet arrives. */
   readonly onMedia?: () => void;
-  /** Of each stream and interval: MOS, or the video score. */
+  /** Called with each stream's MOS or video score for each interval. */
   readonly onScore?: (kind: MediaKind, score: number) => void;
   readonly onChannel?: (channel: Channel) => void;
-  /** Something is wrong and the connection goes on: `no-media`, `no-key-frame`, `media-stopped`, `no-feedback`, `sdp-refused`. */
+  /** Reports a non-fatal problem: `no-media`, `no-key-frame`, `media-stopped`, `no-feedback` or `sdp-refused`. */
   readonly onTrouble: (cause: string, detail: string) => void;
-  /** Once, before or after `onConnected`; the peer connection has closed itself. */
+  /** Called once, before or after `onConnected`, when the peer connection has closed itself. */
   readonly onFailed: (failure: LinkFailure) => void;
 }
 
-/** Nothing here throws or rejects: what goes wrong goes to `onFailed`, and descriptions are null from then on. */
+/** No method throws or rejects. Errors go to `onFailed`, and descriptions are null from then on. */
 export interface Peer {
-  /** The first one, or a later one. Tracks that are sent have the ids `NAME-audio` and `NAME-video`. */
+  /** Creates the initial offer or a later one. The sent tracks have the IDs `NAME-audio` and `NAME-video`. */
   offer(options?: { readonly restartsIce: boolean }): Promise<string | null>;
   takeAnswer(sdp: string): void;
-  /** To the first offer or a later one, in which streams may come and go. */
+  /** Answers the initial offer or a later one, which may add and remove streams. */
   answer(sdp: string): Promise<string | null>;
-  /** The answer to a restart, where it is no whole description (RFC 8840). */
+  /** Applies the answer to an ICE restart that is only an SDP fragment (RFC 8840). */
   takeCredentials(ufrag: string, password: string): void;
-  /** At any time; null after the last. */
+  /** May be called at any time. Null marks the end of candidates. */
   addCandidate(line: string | null): void;
-  /** Whose media an m-line carries, at any time; without it, what the description says. Null: nobody's, and none is missed. */
+  /** Sets the publisher of an m-line at any time, overriding the description. Null means that it has none, so no media is expected. */
   namePublisher(mid: string, publisher: string | null): void;
-  /** Talking is how it begins. */
+  /** A participant starts out talking. */
   setTalking(isTalking: boolean): void;
-  /** The server wants a layer of the video, counted from the smallest, or does not. */
+  /** Sets whether the server wants a video layer, where 0 is the smallest. */
   setLayerWanted(layer: number, isWanted: boolean): void;
   close(): void;
 }
 
-/** What one subscriber got of one publisher in an interval. */
+/** The quality that one subscriber received from one publisher in an interval. */
 export interface PairQuality {
   readonly publisher: string;
   readonly subscriber: string;
@@ -94,10 +97,10 @@ export interface PairQuality {
 
 /** The peer connections of one group in one worker. */
 export interface Peers {
-  /** As `Links.fallback`. */
+  /** See `Links.fallback`. */
   readonly fallback: string | null;
   open(init: PeerInit): Peer;
-  /** Brings the recorder up to date; before every delta. */
+  /** Updates the recorder. Called before every metrics delta. */
   flush(): void;
   close(): void;
 }

@@ -1,11 +1,11 @@
-// One figure for video that nobody decodes. It is a convention for ranking streams and comparing runs, not a model of
-// opinions: 1 + 4 x size x motion x flow, each of the three between 0 and 1.
+// Computes a quality score for video without decoding it: 1 + 4 * size * motion * flow, with each factor between 0 and
+// 1. It is a convention for ranking streams and comparing runs, not a perceptual model.
 
 export interface VideoFacts {
-  /** 0 where it is not known, which counts as full. */
+  /** 0 if unknown, which counts as full resolution. */
   readonly height: number;
   readonly framesPerSecond: number;
-  /** 0 to 1. */
+  /** From 0 to 1. */
   readonly frozenShare: number;
 }
 

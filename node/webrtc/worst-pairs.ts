@@ -1,11 +1,11 @@
-// The worst pairs of one group in one worker. It tells its node of a pair when it comes among them or gets worse, so most
-// seconds carry none. How they are ranked, here and for the swarm, is in report/pairs.ts.
+// Tracks the worst publisher-subscriber pairs of one group in one worker. A pair is reported to the node only when it
+// enters the list or gets worse, so most seconds report none. The report's pairs.ts defines the ranking.
 
 import { type PairSummary, rankPair, seriesOfPair } from '../report/pairs.ts';
 import type { Series } from '../report/stats-types.ts';
 import type { PairQuality } from './types.ts';
 
-/** Publishers are named by the target. */
+/** Publisher names come from the target, so their length is limited. */
 const NAME_LENGTH_MAX = 80;
 
 export interface WorstPairs {

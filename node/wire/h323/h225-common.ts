@@ -1,5 +1,5 @@
-// What call signalling and RAS share in H.225.0 version 7 (module H323-MESSAGES): addresses, aliases, what kind of thing an
-// endpoint is, identifiers and tokens. Roots are complete; additions that nothing here acts on stay bytes.
+// ASN.1 types shared by call signaling and RAS in H.225.0 version 7 (module H323-MESSAGES): addresses, aliases,
+// endpoint types, identifiers and tokens. Root components are complete, and unused extension additions stay opaque.
 
 import {
   BOOLEAN,

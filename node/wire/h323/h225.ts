@@ -1,6 +1,6 @@
-// The call signalling messages of H.225.0 version 7 (module H323-MESSAGES): what the user-user element of a Q.931 message
-// holds. Roots are complete; additions that nothing here acts on stay bytes, and so does the H.245 in `fastStart` and
-// `h245Control`. Of the additions, a sender must give `callIdentifier` and every BOOLEAN.
+// ASN.1 types of the H.225.0 version 7 call signaling messages (module H323-MESSAGES), carried in the Q.931 user-user
+// element. Root components are complete. Unused extension additions stay opaque, as does the H.245 in `fastStart` and
+// `h245Control`. Among the additions, a sender must provide `callIdentifier` and every BOOLEAN.
 
 import { BOOLEAN, choice, each, integer, listOf, NULL, OID, OPAQUE, octets, optional, sequence, type ValueOf } from '../per/schema.ts';
 import {
@@ -23,7 +23,7 @@ const Encodings = listOf(octets());
 const aliases = optional(listOf(AliasAddress));
 const address = optional(TransportAddress);
 
-// Runs of fields that several messages have.
+// Field sequences that several messages share.
 const security = { tokens: listOf(ClearToken), cryptoTokens: listOf(CryptoH323Token) };
 const securityInRoot = { tokens: optional(security.tokens), cryptoTokens: optional(security.cryptoTokens) };
 const connectionUse = each(BOOLEAN, 'multipleCalls', 'maintainConnection');
@@ -142,7 +142,7 @@ const Progress = sequence(
   { ...connectionUse, fastConnectRefused: NULL },
 );
 
-/** The root of the messages that only name their call. */
+/** The root of the messages that only identify their call. */
 const Bare = sequence({ protocolIdentifier: OID, callIdentifier: CallIdentifier, ...securityInRoot }, {});
 
 export const H323MessageBody = choice(

@@ -1,12 +1,12 @@
-// Passwords by H.235.1, procedure I: a token in the message holds 96 bits of an HMAC-SHA1 over the whole encoded message,
-// taken while those bits are zero. The key is the SHA-1 of the password. The message is a RAS datagram, or Q.931 without
-// its TPKT header. Whether a genuine token is also fresh, and meant for him, is for the receiver to decide.
+// Password authentication per H.235.1, procedure I. A token in the message holds 96 bits of an HMAC-SHA1 over the whole
+// encoded message, computed with those bits set to zero and keyed with the SHA-1 of the password. The message is a RAS
+// datagram, or Q.931 without its TPKT header. The receiver must check a valid token's freshness and recipient itself.
 
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import type { CryptoH323Token } from './h225-common.ts';
 import type { ClearToken } from './h235.ts';
 
-/** The standard's "A", "T" and "U". The last number but one is its version, of which any is taken. */
+/** The standard's OIDs "A", "T" and "U". The second-to-last arc is the version, and any version is accepted. */
 const WHOLE_MESSAGE = '0.0.8.235.0.2.1';
 const CLEAR_PART = '0.0.8.235.0.2.5';
 export const HMAC_SHA1_96 = '0.0.8.235.0.2.6';
@@ -15,10 +15,10 @@ const ANY_HMAC_SHA1_96 = /^0\.0\.8\.235\.0\.\d+\.6$/;
 
 const HASH_BYTES = 12;
 const ZEROS = new Uint8Array(HASH_BYTES);
-/** Stands for the hash until the message is encoded, and shows where it went. It is no text in UTF-8 or UTF-16. */
+/** A placeholder for the hash, which locates it in the encoded message. It is not valid UTF-8 or UTF-16, so it cannot occur in text. */
 const MARK = Buffer.from('dcdfdeddff9107c3a85e36f1', 'hex');
 const UNSEALED = { algorithmOID: HMAC_SHA1_96, paramS: {}, hash: { bytes: MARK, bitCount: HASH_BYTES * 8 } };
-/** Peers keep the count in 32 bits with a sign. */
+/** Peers store the counter as a signed 32-bit integer. */
 const COUNT_MAX = 0x7fff_ffff;
 
 export interface SignerInit {
@@ -28,7 +28,7 @@ export interface SignerInit {
 }
 
 export class Signer {
-  /** A terminal's user, and once it is registered its endpoint identifier. */
+  /** The terminal's user name, or its endpoint identifier once it is registered. */
   senderId: string;
   receiverId: string | undefined;
   readonly #key: Uint8Array;
@@ -41,7 +41,7 @@ export class Signer {
     this.#wallMs = wallMs;
   }
 
-  /** For one sending of one message: the same token again counts as a replay. */
+  /** Returns the tokens for one transmission. Reusing a token counts as a replay. */
   tokens(): CryptoH323Token[] {
     this.#count = (this.#count % COUNT_MAX) + 1;
     const hashedVals = {
@@ -54,13 +54,13 @@ export class Signer {
     return [{ nestedcryptoToken: { cryptoHashedToken: { tokenOID: WHOLE_MESSAGE, hashedVals, token: UNSEALED } } }];
   }
 
-  /** Writes the hash into an encoded message. One without `tokens()` stays as it is. */
+  /** Writes the hash into an encoded message. A message without `tokens()` is left unchanged. */
   seal(message: Uint8Array): void {
     const offset = offsetOf(message, MARK);
     if (offset >= 0) message.set(this.#hash(message, offset), offset);
   }
 
-  /** What the token says, if it was made for this message with our password. */
+  /** Returns the token's clear part if its hash matches this message and the password. */
   verify(message: Uint8Array, tokens: readonly CryptoH323Token[] = []): ClearToken | 'unsigned' | 'forged' {
     for (const { nestedcryptoToken } of tokens) {
       const hashed = nestedcryptoToken?.cryptoHashedToken;

@@ -1,5 +1,5 @@
-// The tokens of H.235.0 (module H235-SECURITY-MESSAGES) that RAS and call signalling carry. All kinds can be read, since a
-// peer offers several side by side; making and checking those of passwords is left to h235-auth.ts.
+// ASN.1 types of the H.235.0 tokens (module H235-SECURITY-MESSAGES) that RAS and call signaling carry. All kinds can be
+// decoded, because a peer may send several together. h235-auth.ts creates and verifies the password tokens.
 
 import {
   bits,

@@ -1,5 +1,6 @@
-// The capability set of H.245. One entry that cannot be read loses the whole set, so every root alternative of audio,
-// video and data is here, used or not. Only the multiplexes of other networks (H.222, H.223, V.76) are left out.
+// ASN.1 types of the H.245 capability set. One undecodable entry would lose the whole set, so every root alternative of
+// audio, video and data is defined, even if unused. Only the multiplexes of other networks (H.222, H.223, V.76) are
+// omitted.
 // biome-ignore-all format: a table, many fields a line
 
 import {
@@ -59,7 +60,7 @@ const videoRoot = {
 
 export const VideoCapability = choice(videoRoot, {
   genericVideoCapability: GenericCapability,
-  // One that is extended twice stays an unknown extension.
+  // A nested extended capability is decoded as an unknown extension.
   extendedVideoCapability: sequence({
     videoCapability: listOf(choice(videoRoot, { genericVideoCapability: GenericCapability })),
     videoCapabilityExtension: optional(listOf(GenericCapability)),
@@ -75,7 +76,7 @@ const T84Profile = choice({
     'digPhotoLow', 'digPhotoMedSeq', 'digPhotoMedProg', 'digPhotoHighSeq', 'digPhotoHighProg',
   ), {}),
 });
-/** As a mode has them; a capability says more of T.84. */
+/** The data applications as used in a mode. A capability has more detail for T.84. */
 export const dataApplications = {
   nonStandard: NonStandardParameter, ...each(DataProtocolCapability, 't120', 'dsmCc', 'userData', 't84', 't434', 'h224'),
   nlpid: sequence({ nlpidProtocol: DataProtocolCapability, nlpidData: octets() }),

@@ -1,5 +1,5 @@
-// The messages of H.245 that open and close logical channels, and the modes that a receiver may ask for.
-// OpenLogicalChannel also stands alone, as an item of the fastStart of H.225.0.
+// ASN.1 types of the H.245 messages that open and close logical channels, and of the modes that a receiver may request.
+// OpenLogicalChannel is also used alone, as an item of H.225.0 fastStart.
 // biome-ignore-all format: a table, many fields a line
 
 import { BOOLEAN, choice, each, integer, listOf, NULL, OPAQUE, optional, sequence, UNSUPPORTED, type ValueOf } from '../per/schema.ts';
@@ -78,7 +78,7 @@ export const RequestChannelClose = sequence(forward, {
   qosCapability: OPAQUE, reason: choice(each(NULL, 'unknown', 'normal', 'reopen', 'reservationFailure'), {}),
 });
 export const RequestChannelCloseReject = sequence({ ...forward, cause: choice({ unspecified: NULL }, {}) }, {});
-/** Of the several messages that name a channel and say no more. */
+/** Shared by the messages that contain only a channel number. */
 export const ChannelOnly = sequence(forward, {});
 
 const bitRate = integer(1, 19200);

@@ -1,5 +1,5 @@
-// What the tables of H.245 (version 17, Annex A) share: numbers, addresses, and the non-standard and generic containers
-// in which everything newer than the syntax travels, H.264 and H.239 included.
+// ASN.1 types shared by the H.245 definitions (version 17, Annex A): numbers, addresses, and the non-standard and
+// generic containers that carry newer features such as H.264 and H.239.
 // biome-ignore-all format: a table, many fields a line
 
 import {
@@ -64,7 +64,10 @@ export function parameter(standard: number, parameterValue: GenericParameter['pa
   return { parameterIdentifier: { standard }, parameterValue };
 }
 
-/** Of whichever numeric type, since peers differ in that. A logical parameter that is there is 1. */
+/**
+ * Returns a parameter's value of any numeric type, because peers differ in which they use. A logical parameter that is
+ * present yields 1.
+ */
 export function numberOf(parameters: readonly GenericParameter[] | undefined, standard: number): number | undefined {
   const value = parameters?.find((one) => one.parameterIdentifier.standard === standard)?.parameterValue;
   if (value === undefined) return undefined;

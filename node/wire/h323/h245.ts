@@ -1,5 +1,5 @@
-// The messages of H.245 (version 17, Annex A): requests, responses, commands and indications. Those that H.323 forbids
-// (its Annex A: the multiplex tables of H.223, ATM) only hold their place.
+// ASN.1 types of the H.245 messages (version 17, Annex A): requests, responses, commands and indications. Those that
+// H.323 Annex A forbids (H.223 multiplex tables, ATM) are only placeholders.
 // biome-ignore-all format: a table, many fields a line
 
 import {
@@ -14,7 +14,7 @@ import { GenericMessage, LogicalChannelNumber, NonStandardParameter, TerminalLab
 
 export { OpenLogicalChannel };
 
-/** The keys that can be sent as a signal; the last is a hook flash. */
+/** The DTMF digits that can be sent as a signal. The last one is a hook flash. */
 export const SIGNAL_TYPES = '0123456789#*ABCD!';
 
 const nonStandard = sequence({ nonStandardData: NonStandardParameter }, {});

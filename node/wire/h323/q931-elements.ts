@@ -1,19 +1,20 @@
-// The contents of the information elements that H.323 uses (ITU-T Q.931, 4.5, as H.225.0, 7.2.2 narrows it). Octets come in
-// groups, and the high bit marks the last of a group. Finding elements in a message is left to q931.ts.
+// Encodes and decodes the contents of the Q.931 information elements that H.323 uses (ITU-T Q.931, 4.5, as restricted
+// by H.225.0, 7.2.2). Octets form groups, and the high bit marks the last octet of a group. q931.ts locates the
+// elements in a message.
 
 /** Information transfer capability. */
 export const TRANSFER = { speech: 0, unrestrictedDigital: 8, audio: 16, video: 24 } as const;
-/** User information layer 1 protocol. A video call says `h221`. */
+/** User information layer 1 protocol. A video call uses `h221`. */
 export const LAYER_1 = { g711Ulaw: 2, g711Alaw: 3, h221: 5 } as const;
 
 export interface BearerCapability {
   readonly transfer: number;
-  /** The call's rate in channels of 64 kbit/s, up to 127. Packet mode has 0. */
+  /** The call rate in 64 kbit/s channels, up to 127. It is 0 in packet mode. */
   readonly channelCount: number;
   readonly layer1?: number;
 }
 
-/** A cause of Q.850 or a progress description, and where it arose: 0 is the user. */
+/** A Q.850 cause or a progress description, with its location (0 is the user). */
 export interface Located {
   readonly value: number;
   readonly location: number;
@@ -21,9 +22,9 @@ export interface Located {
 
 export interface PartyNumber {
   readonly digits: string;
-  /** Type of number and numbering plan, octet 3. Unless given: type unknown, plan E.164. */
+  /** Type of number and numbering plan (octet 3). Defaults to unknown type and the E.164 plan. */
   readonly typeAndPlan?: number;
-  /** Presentation and screening, octet 3a. Of a calling number only. */
+  /** Presentation and screening (octet 3a). Calling numbers only. */
   readonly presentation?: number;
 }
 
@@ -31,33 +32,33 @@ export interface Elements {
   bearerCapability?: BearerCapability;
   cause?: Located;
   callState?: number;
-  /** A Facility message has one, mostly empty. */
+  /** Present in a Facility message, and usually empty. */
   facility?: Uint8Array;
   progress?: Located;
-  /** Sent in UTF-8, and cut to what the element holds. */
+  /** Sent as UTF-8, truncated to fit the element. */
   display?: string;
   keypad?: string;
   callingNumber?: PartyNumber;
   calledNumber?: PartyNumber;
-  /** An encoded H323UserInformation. Decoded, it is a view of the message's bytes; nothing else is. */
+  /** An encoded H323UserInformation. After decoding, this is the only field that is a view of the message's bytes. */
   userUser?: Uint8Array;
 }
 
 interface Format<Value> {
-  /** Undefined for contents that make no sense. */
+  /** Returns undefined for invalid contents. */
   read(contents: Uint8Array): Value | undefined;
   write(value: Value): ArrayLike<number>;
 }
 
 const LAST = 0x80;
 const low7 = (octet: number): number => octet & 0x7f;
-/** Where the second group of octets begins. */
+/** Returns the offset of the second octet group. */
 const afterGroup = (contents: Uint8Array): number => contents.findIndex((octet) => octet >= LAST) + 1 || contents.length;
 
 const PACKET_MODE = 0x40;
 const MULTIRATE = 0x18;
 const LAYER_1_MARK = 0x20;
-/** Mode and rate, octet 4, with the channels that it stands for. */
+/** Mode and rate codes (octet 4), with their channel counts. */
 const RATES = [
   { code: PACKET_MODE, channelCount: 0 },
   { code: 0x10, channelCount: 1 },
@@ -102,7 +103,7 @@ const utf8 = new TextEncoder();
 
 const display: Format<string> = {
   read(contents) {
-    // Some stacks send the end mark of a string of C.
+    // Some stacks include a C string terminator.
     const end = contents.indexOf(0);
     return Buffer.from(contents).toString('utf8', 0, end < 0 ? contents.length : end);
   },
@@ -144,7 +145,7 @@ function known<Name extends keyof Elements>(id: number, name: Name, format: Form
   return { id, name, format };
 }
 
-/** Of codeset 0, in the order in which they are sent. */
+/** The elements of codeset 0, in transmission order. */
 export const KNOWN_ELEMENTS = [
   known(0x04, 'bearerCapability', bearerCapability),
   known(0x08, 'cause', located),

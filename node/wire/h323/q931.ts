@@ -1,6 +1,6 @@
-// Q.931 messages as H.225.0 (clause 7) has them: a call reference of two bytes, a type, and information elements, of which
-// user-user has a length of two bytes. An element that is unknown, repeated, of another codeset or senseless inside does not
-// spoil its message (Q.931, 5.8.7) and is kept as it came. Which elements a message must have is left to the call.
+// Encodes and decodes Q.931 messages as used by H.225.0 (clause 7): a two-byte call reference, a type, and information
+// elements, of which user-user has a two-byte length. An element that is unknown, repeated, invalid or in another
+// codeset does not invalidate the message (Q.931, 5.8.7) and is kept raw. The call checks for mandatory elements.
 
 import { assert } from '../../base/assert.ts';
 import { read16, write16 } from '../big-endian.ts';
@@ -24,17 +24,17 @@ export const Q931_TYPE = {
 
 export interface RawElement<Contents = Uint8Array> {
   readonly codeset: number;
-  /** From 0x80 on, this byte is the whole element. */
+  /** An ID of 0x80 or above is a single-octet element. */
   readonly id: number;
   readonly contents: Contents;
 }
 
 export interface Q931Message extends Elements {
-  /** One of Q931_TYPE, or whatever else a peer sent. */
+  /** A value of Q931_TYPE, or any other type that a peer sent. */
   type: number;
   /** 15 bits. */
   callReference: number;
-  /** The call reference flag: the sender is the side that did not choose the reference. */
+  /** The call reference flag, set if the sender did not allocate the reference. */
   isFromCallee: boolean;
   others?: RawElement[];
 }
@@ -53,7 +53,7 @@ const FROM_CALLEE = 0x8000;
 const SINGLE_OCTET = 0x80;
 const SHIFT = 0x90;
 const NON_LOCKING = 0x08;
-/** One byte can be an element, and each that is kept costs two objects. */
+/** Limits memory, because one byte can be an element and each kept element costs two objects. */
 const OTHERS_MAX = 64;
 
 const refused = (kind: Q931Failure['kind'], detail: string): Q931Result => ({ ok: false, failure: { kind, detail } });
@@ -63,10 +63,10 @@ function lengthBytesOf(codeset: number, id: number): number {
   return codeset === 0 && id === USER_USER ? 2 : 1;
 }
 
-/** `bytes` are the payload of one TPKT packet. */
+/** `bytes` is the payload of one TPKT packet. */
 export function decodeQ931(bytes: Uint8Array): Q931Result {
   if (bytes.length < HEADER_BYTES) return refused('truncated', 'shorter than a Q.931 header');
-  if (read16(bytes, 0) !== START) return refused('not-q931', 'not Q.931 with a call reference of two bytes');
+  if (read16(bytes, 0) !== START) return refused('not-q931', 'not a Q.931 message with a two-byte call reference');
   const reference = read16(bytes, 2);
   const message: Q931Message = {
     type: bytes[4] as number,
@@ -84,7 +84,7 @@ export function decodeQ931(bytes: Uint8Array): Q931Result {
     }
     let length = 0;
     for (let left = lengthBytesOf(codeset, id); left > 0; left--) length = (length << 8) | (bytes[at++] ?? 0);
-    if (at + length > bytes.length) return refused('truncated', `Q.931 element 0x${id.toString(16)} ends too early`);
+    if (at + length > bytes.length) return refused('truncated', `Q.931 element 0x${id.toString(16)} is truncated`);
     const contents = bytes.subarray(at, at + length);
     if (codeset !== 0 || !maybeReadKnown(id, contents, message)) {
       message.others ??= [];
@@ -113,7 +113,7 @@ function elementsOf(message: Q931Message): RawElement<ArrayLike<number>>[] {
   return message.others ? elements.concat(message.others).sort((a, b) => a.codeset - b.codeset || a.id - b.id) : elements;
 }
 
-/** Without TPKT's header. The bytes are from Node's pool: for sending, not for keeping. */
+/** Encodes a message without the TPKT header. The result is from Node's buffer pool, so it should be sent and not retained. */
 export function encodeQ931(message: Q931Message): Uint8Array {
   const elements = elementsOf(message);
   let byteCount = HEADER_BYTES;

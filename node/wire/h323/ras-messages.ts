@@ -1,21 +1,21 @@
-// What terminal and gatekeeper do alike with any RAS message: find its number and tokens, tell an answer from a request,
-// sign it, and say that it was not understood (H.225.0, 7.17).
+// RAS helpers for both terminals and gatekeepers: reading the sequence number and tokens, distinguishing responses from
+// requests, signing, and building an unknownMessageResponse (H.225.0, 7.17).
 
 import { chosen, encodePer } from '../per/codec.ts';
 import type { CryptoH323Token } from './h225-common.ts';
 import type { Signer } from './h235-auth.ts';
 import { RasMessage } from './ras.ts';
 
-/** Of a message that is sent back as not understood: more would not fit a packet. */
+/** Maximum bytes echoed in an unknownMessageResponse. More would not fit in a packet. */
 const ECHO_BYTES_MAX = 1_024;
-/** A unit of BandWidth is 100 bit/s of both directions together. */
+/** A BandWidth unit is 100 bit/s, summed over both directions. */
 const UNIT_BITS_EACH_WAY = 50;
 
 export interface RasReason {
   readonly securityError?: object;
 }
 
-/** A message that the table leaves opaque has none of these. */
+/** An opaque message has none of these fields. */
 export interface CommonFields {
   readonly requestSeqNum?: number;
   readonly endpointIdentifier?: string;
@@ -25,7 +25,7 @@ export interface CommonFields {
 
 export const commonFields = (message: RasMessage): CommonFields => Object.values(message)[0] as CommonFields;
 
-/** Answers are never answered, or two peers might go on for ever. */
+/** A response must never get a response, or two peers could loop forever. */
 export const isAnswer = (message: RasMessage): boolean => /(Confirm|Reject|Response|InProgress|Ack|Nak)$/.test(chosen(message));
 
 export const reasonName = (reason: RasReason): string => chosen(reason.securityError ?? reason);

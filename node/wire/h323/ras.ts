@@ -1,5 +1,5 @@
-// The messages of H.225.0 RAS (module H323-MESSAGES) as a table for PER. Each stops after the last addition that is read,
-// or that a sender of version 7 must give. What only gatekeepers answer each other (LCF, LRJ) is refused; resource
+// ASN.1 types of the H.225.0 RAS messages (module H323-MESSAGES). Each ends after the last extension addition that is
+// read, or that a version 7 sender must include. Inter-gatekeeper responses (LCF, LRJ) are unsupported, and resource
 // reports and service control stay opaque.
 // biome-ignore-all format: a table, with many fields a line
 
@@ -12,11 +12,11 @@ import {
 } from './h225-common.ts';
 import { AuthenticationMechanism, ClearToken } from './h235.ts';
 
-// Fields that many messages have, under their names.
+// Fields shared by many messages, named as in the ASN.1.
 const requestSeqNum = integer(1, 65_535);
 const nonStandardData = optional(NonStandardParameter);
 const gatekeeperIdentifier = optional(GatekeeperIdentifier);
-/** In hundreds of bits a second, both directions together. */
+/** In units of 100 bit/s, summed over both directions. */
 const bandWidth = integer(0, 0xffff_ffff);
 const timeToLive = integer(1, 0xffff_ffff);
 const cryptoTokens = optional(listOf(CryptoH323Token));
@@ -166,7 +166,7 @@ const locationRequest = sequence({
 }, {});
 
 const TransportChannelInfo = sequence(each(optional(TransportAddress), 'sendAddress', 'recvAddress'), {});
-/** `cname` is a PrintableString, which aligned PER writes as it does an IA5String. */
+/** `cname` is a PrintableString, which aligned PER encodes like an IA5String. */
 const RtpSession = sequence({
   rtpAddress: TransportChannelInfo, rtcpAddress: TransportChannelInfo, cname: ia5String(), ssrc: integer(1, 0xffff_ffff),
   sessionId: integer(1, 255), associatedSessionIds: listOf(integer(1, 255)),

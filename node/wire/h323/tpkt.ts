@@ -1,7 +1,7 @@
-// Messages out of a TCP stream and into it, by TPKT (RFC 1006, section 6): version 3, a reserved byte, and a length of 16 bits
-// that counts these four bytes too. A packet with nothing in it is a keep-alive (H.460.18) and is passed over. After a wrong
-// header nobody knows where the next packet starts, so the stream is dead. Memory follows the bytes that came, not the length
-// that was announced, and an idle stream holds none.
+// TPKT framing over TCP (RFC 1006, section 6): version 3, a reserved byte, and a 16-bit length that includes the
+// header. An empty packet is a keep-alive (H.460.18) and is skipped. An invalid header is fatal, because the next
+// packet cannot be located. Memory use follows the bytes received, not the announced length, and an idle stream uses
+// none.
 
 import { assert } from '../../base/assert.ts';
 import { read16, write16 } from '../big-endian.ts';
@@ -16,11 +16,11 @@ export interface TpktFailure {
 }
 
 export interface TpktReceiver {
-  /** The payload is valid during the call only. */
+  /** The payload is valid only during the callback. */
   onPacket(payload: Uint8Array): void;
 }
 
-/** A packet for each payload, joined for one write. */
+/** Frames each payload as a packet, and concatenates them for one write. */
 export function encodeTpkt(payloads: readonly Uint8Array[]): Uint8Array {
   const bytes = Buffer.allocUnsafe(payloads.reduce((sum, payload) => sum + HEADER_BYTES + payload.length, 0));
   let at = 0;
@@ -46,12 +46,15 @@ export class TpktFramer {
     this.#receiver = receiver;
   }
 
-  /** Of a packet that is not complete yet: when the peer closes now, so many were cut off. */
+  /** Bytes of the incomplete packet received so far. */
   get pendingBytes(): number {
     return this.#pendingBytes;
   }
 
-  /** Tells every complete packet. A failure is final: close the connection. `chunk` may be overwritten after the call. */
+  /**
+   * Delivers every complete packet. A failure is final, so the caller must close the connection. `chunk` may be
+   * overwritten after the call.
+   */
   push(chunk: Uint8Array): TpktFailure | null {
     if (this.#failure) return this.#failure;
     const isContinued = this.#pendingBytes > 0;
@@ -63,7 +66,7 @@ export class TpktFramer {
     return this.#failure;
   }
 
-  /** Returns where the unfinished packet starts. */
+  /** Returns the offset of the incomplete packet. */
   #take(bytes: Uint8Array): number {
     let at = 0;
     while (at + HEADER_BYTES <= bytes.length) {
@@ -78,7 +81,7 @@ export class TpktFramer {
     return at;
   }
 
-  /** Capacity doubles, so that a packet in single bytes costs no more than its length. */
+  /** The capacity doubles, so that a packet received byte by byte still takes linear time. */
   #append(chunk: Uint8Array): Uint8Array {
     const length = this.#pendingBytes + chunk.length;
     if (length > this.#store.length) {

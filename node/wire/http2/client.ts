@@ -1,6 +1,6 @@
-// HTTP/2 on the client's side, without I/O (RFC 9113): requests become frames, and frames that come in become what their
-// streams hear. Windows are as large as browsers make them, so that a load test waits for the target and not for a
-// credit of its own. Nothing is pushed, because nobody here would use it. Hostile frames end as a problem in words.
+// An HTTP/2 client connection without I/O (RFC 9113). It turns requests into frames, and incoming frames into stream
+// events. Flow-control windows are as large as a browser's, so that a load test measures the target and not its own
+// window. Server push is disabled, and invalid frames are reported as error messages.
 
 import { ERROR, FLAG, FRAME, FRAME_BYTES, FrameReader, frame, frameHead, SETTING, settingsPayload, uint32, unpadded } from './frames.ts';
 import { type AnswerHead, AnswerHeads, type RequestHead, RequestHeads, readAnswer } from './heads.ts';
@@ -10,40 +10,40 @@ export interface Request extends RequestHead {
   readonly body: readonly Buffer[];
 }
 
-/** What a request hears. Bytes are valid during the call. */
+/** Receives the events of one request. Buffers are valid only during the callback. */
 export interface StreamSink {
   readonly onHead: (status: number, fields: readonly Field[]) => void;
   readonly onData: (bytes: Buffer) => void;
   readonly onEnd: () => void;
-  /** `isUntouched`: the server says that it has not looked at the request, which may be sent again. */
+  /** `isUnprocessed` means that the server did not process the request, so it may be retried. */
   readonly onReset: (why: string, isUntouched: boolean) => void;
-  /** The server wants to be asked for this over HTTP/1.1. */
+  /** The server requires HTTP/1.1 for this request. */
   readonly onHttp1: () => void;
 }
 
 interface Stream {
   readonly id: number;
   readonly sink: StreamSink;
-  /** What is still to be sent of the body. */
+  /** The unsent part of the request body. */
   body: Buffer[];
   sendWindow: number;
-  /** Taken in and not yet given back as credit. */
+  /** Bytes received and not yet returned in a WINDOW_UPDATE. */
   taken: number;
   hasHead: boolean;
   readonly isBodiless: boolean;
-  /** Of the answer's body, by its content-length; NaN when that is not known. */
+  /** Remaining response body bytes according to content-length, or NaN if unknown. */
   missing: number;
 }
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const WINDOW_DEFAULT = 65_535;
 const WINDOW_MAX = 2 ** 31 - 1;
-/** As Chromium's. */
+/** The same as in Chromium. */
 const STREAM_WINDOW = 6 * 1024 * 1024;
 const CONNECTION_WINDOW = 15 * 1024 * 1024;
-/** Until the server's settings are known. */
+/** Stream limit assumed until the server's settings arrive. */
 const STREAMS_UNTOLD = 100;
-/** About 2 MB of them. A server that measures its line by pings comes nowhere near while an upload waits. */
+/** About 2 MB of acknowledgments. A server that probes bandwidth with pings stays far below this while an upload is blocked. */
 const ECHOES_MAX = 10_000;
 const ERROR_NAMES = new Map<number, string>(Object.entries(ERROR).map(([name, code]) => [code, name]));
 
@@ -59,14 +59,14 @@ export class Http2Client {
   #streamWindow = WINDOW_DEFAULT;
   #sendWindow = WINDOW_DEFAULT;
   #taken = 0;
-  /** Pings and settings answered since the server was last seen to read. */
+  /** PING and SETTINGS acknowledgments sent since the server last read. */
   #echoes = 0;
   #isGoing = false;
   #hasSettings = false;
-  /** The last one: the decoder answers the same list for the same bytes. */
+  /** The last parsed response headers. The decoder returns the same list for the same bytes. */
   #answer: AnswerHead = readAnswer([]);
 
-  /** `write` takes bytes that are to go out, in order; `isStuck`: they wait, because the server does not read. */
+  /** `write` sends bytes in order. `isStuck` returns whether they are queuing because the server is not reading. */
   constructor(write: (bytes: Buffer) => void, isStuck: () => boolean) {
     this.#write = write;
     this.#isStuck = isStuck;
@@ -78,11 +78,11 @@ export class Http2Client {
     write(Buffer.concat([PREFACE, frame(FRAME.settings, 0, 0, settings), credit]));
   }
 
-  /** How many more requests may be sent now. */
+  /** Number of further requests that may be sent now. */
   get room(): number {
     return this.#isGoing || this.#nextId > WINDOW_MAX ? 0 : Math.max(0, this.#streamsMax - this.#streams.size);
   }
-  /** The server will take no more requests, or there are no more numbers for them. */
+  /** The server accepts no more requests, or the stream IDs are exhausted. */
   get isSpent(): boolean {
     return this.#isGoing || this.#nextId > WINDOW_MAX;
   }
@@ -90,7 +90,7 @@ export class Http2Client {
     return this.#streams.size;
   }
 
-  /** Sends a request; the answer is the number of its stream. Only where there is room. */
+  /** Sends a request and returns its stream ID. Requires a free stream. */
   request(request: Request, sink: StreamSink): number {
     const id = this.#nextId;
     this.#nextId += 2;
@@ -106,17 +106,17 @@ export class Http2Client {
     return id;
   }
 
-  /** Nobody waits for it any more: the server may stop as well. */
+  /** Abandons a request, and resets its stream so that the server can stop too. */
   cancel(id: number): void {
     if (this.#streams.delete(id)) this.#write(frame(FRAME.reset, 0, id, uint32(ERROR.cancel)));
   }
 
-  /** Null, or what is wrong with the bytes: the connection is of no more use. */
+  /** Processes incoming bytes. Returns null, or an error message after which the connection is unusable. */
   feed(chunk: Buffer): string | null {
     return this.#reader.feed(chunk);
   }
 
-  /** The connection is over: every request that is open hears of it. */
+  /** Fails all open requests, because the connection has ended. */
   close(why: string): void {
     this.#isGoing = true;
     const open = [...this.#streams.values()];
@@ -124,7 +124,7 @@ export class Http2Client {
     for (const { sink } of open) sink.onReset(why, false);
   }
 
-  /** Frames of a request that is over may still be on their way. */
+  /** Frames for a finished request may still be in flight. */
   #wasMade(id: number): boolean {
     return id % 2 === 1 && id < this.#nextId;
   }
@@ -138,7 +138,7 @@ export class Http2Client {
     }
   }
 
-  /** As much of the body as both windows allow. */
+  /** Sends as much of the body as both flow-control windows allow. */
   #sendBody(stream: Stream): void {
     while (stream.body.length > 0) {
       const room = Math.min(FRAME_BYTES, this.#sendWindow, stream.sendWindow);
@@ -155,8 +155,8 @@ export class Http2Client {
   }
 
   #take(type: number, flags: number, id: number, payload: Buffer): string | null {
-    if (!this.#hasSettings && type !== FRAME.settings) return 'no settings at the beginning; is this HTTP/2?';
-    if (this.#answers.isCutBy(type, id)) return 'a head that is cut by another frame';
+    if (!this.#hasSettings && type !== FRAME.settings) return 'the first frame is not SETTINGS; is this HTTP/2?';
+    if (this.#answers.isCutBy(type, id)) return 'a header block was interrupted by another frame';
     switch (type) {
       case FRAME.data:
         return this.#takeData(flags, id, payload);
@@ -167,16 +167,18 @@ export class Http2Client {
       case FRAME.settings:
         return this.#takeSettings(flags, payload);
       case FRAME.reset:
-        return payload.length === 4 ? this.#takeReset(id, payload.readUInt32BE(0)) : 'a reset without its reason';
+        return payload.length === 4 ? this.#takeReset(id, payload.readUInt32BE(0)) : 'a RST_STREAM frame has an invalid length';
       case FRAME.window:
-        return payload.length === 4 ? this.#takeCredit(id, payload.readUInt32BE(0) & WINDOW_MAX) : 'a credit of no size';
+        return payload.length === 4
+          ? this.#takeCredit(id, payload.readUInt32BE(0) & WINDOW_MAX)
+          : 'a WINDOW_UPDATE frame has an invalid length';
       case FRAME.ping:
-        if (payload.length !== 8) return 'a ping of another size';
+        if (payload.length !== 8) return 'a PING frame has an invalid length';
         return (flags & FLAG.ack) === 0 ? this.#echo(frame(FRAME.ping, FLAG.ack, 0, payload)) : null;
       case FRAME.goaway:
         return this.#takeGoaway(payload);
       case FRAME.push:
-        return 'a push that was forbidden';
+        return 'received PUSH_PROMISE although push is disabled';
       default:
         return null;
     }
@@ -189,11 +191,11 @@ export class Http2Client {
       this.#taken = 0;
     }
     const stream = this.#streams.get(id);
-    // Of a request that was given up.
-    if (stream === undefined) return this.#wasMade(id) ? null : 'data of a request that was never made';
-    if (!stream.hasHead) return 'data before a head';
+    // The request may have been canceled.
+    if (stream === undefined) return this.#wasMade(id) ? null : 'received DATA for a stream that was never opened';
+    if (!stream.hasHead) return 'received DATA before the response headers';
     const data = unpadded(flags, payload, 0);
-    if (data === null) return 'more padding than there is data';
+    if (data === null) return 'the padding of a DATA frame exceeds its length';
     stream.missing -= data.length;
     if (data.length > 0) stream.sink.onData(data);
     if ((flags & FLAG.endStream) !== 0) this.#end(stream);
@@ -208,35 +210,38 @@ export class Http2Client {
 
   #hear(id: number, fields: readonly Field[], isLast: boolean): string | null {
     const stream = this.#streams.get(id);
-    if (stream === undefined) return this.#wasMade(id) ? null : 'the answer to a request that was never made';
+    if (stream === undefined) return this.#wasMade(id) ? null : 'received a response for a stream that was never opened';
     if (!stream.hasHead) {
       if (this.#answer.fields !== fields) this.#answer = readAnswer(fields);
       const { status, bodyBytes } = this.#answer;
-      if (!(status >= 100 && status <= 999)) return 'an answer without a status';
-      if (status < 200) return isLast ? 'an answer that ends before it begins' : null;
+      if (!(status >= 100 && status <= 999)) return 'the response has no valid status';
+      if (status < 200) return isLast ? 'an informational response ended the stream' : null;
       stream.hasHead = true;
       stream.missing = stream.isBodiless ? 0 : bodyBytes;
       stream.sink.onHead(status, fields);
-    } else if (!isLast) return 'a second head of one answer';
-    // Fields behind the body say nothing that is asked for.
+    } else if (!isLast) return 'a second header block does not end the stream';
+    // Trailers are ignored.
     if (isLast) this.#end(stream);
     return null;
   }
 
   #end(stream: Stream): void {
-    // It may have been given up by whom it told.
+    // A callback may have canceled the request.
     if (!this.#streams.delete(stream.id)) return;
-    // The answer came before the whole body was sent: nobody wants the rest.
+    // The response completed before the request body was sent, so the rest is not needed.
     if (stream.body.length > 0) this.#write(frame(FRAME.reset, 0, stream.id, uint32(ERROR.none)));
     const { missing } = stream;
     if (missing > 0 || missing < 0)
-      stream.sink.onReset(`the answer is ${Math.abs(missing)} bytes ${missing > 0 ? 'shorter' : 'longer'} than its content-length`, false);
+      stream.sink.onReset(
+        `the response is ${Math.abs(missing)} bytes ${missing > 0 ? 'shorter' : 'longer'} than its content-length`,
+        false,
+      );
     else stream.sink.onEnd();
   }
 
   #takeSettings(flags: number, payload: Buffer): string | null {
     if ((flags & FLAG.ack) !== 0) return null;
-    if (payload.length % 6 !== 0) return 'settings that are cut';
+    if (payload.length % 6 !== 0) return 'a SETTINGS frame has an invalid length';
     this.#hasSettings = true;
     for (let at = 0; at < payload.length; at += 6) {
       const id = payload.readUInt16BE(at);
@@ -244,7 +249,7 @@ export class Http2Client {
       if (id === SETTING.concurrentStreams) this.#streamsMax = value;
       else if (id === SETTING.tableSize) this.#requests.limit(value);
       else if (id === SETTING.initialWindow) {
-        if (value > WINDOW_MAX) return 'a window that is too large';
+        if (value > WINDOW_MAX) return 'the initial window size is too large';
         for (const stream of this.#streams.values()) stream.sendWindow += value - this.#streamWindow;
         this.#streamWindow = value;
       }
@@ -257,14 +262,14 @@ export class Http2Client {
   #echo(answer: Buffer): string | null {
     this.#echoes = this.#isStuck() ? this.#echoes + 1 : 0;
     this.#write(answer);
-    return this.#echoes > ECHOES_MAX ? 'pings or settings without end, and nobody reads their answers' : null;
+    return this.#echoes > ECHOES_MAX ? 'the server floods PING or SETTINGS frames without reading the acknowledgments' : null;
   }
 
   #takeReset(id: number, code: number): string | null {
     const stream = this.#streams.get(id);
     this.#streams.delete(id);
     if (code === ERROR.http1Required) stream?.sink.onHttp1();
-    else stream?.sink.onReset(`the target cancelled the request (${ERROR_NAMES.get(code) ?? code})`, code === ERROR.refused);
+    else stream?.sink.onReset(`the target canceled the request (${ERROR_NAMES.get(code) ?? code})`, code === ERROR.refused);
     return null;
   }
 
@@ -272,7 +277,7 @@ export class Http2Client {
     if (id === 0) {
       this.#sendWindow += bytes;
       this.#sendBodies();
-      return this.#sendWindow > WINDOW_MAX ? 'more credit than there can be' : null;
+      return this.#sendWindow > WINDOW_MAX ? 'the flow-control window exceeds its maximum' : null;
     }
     const stream = this.#streams.get(id);
     if (stream === undefined) return null;
@@ -286,13 +291,13 @@ export class Http2Client {
   }
 
   #takeGoaway(payload: Buffer): string | null {
-    if (payload.length < 8) return 'a farewell that is cut';
+    if (payload.length < 8) return 'a GOAWAY frame is truncated';
     const last = payload.readUInt32BE(0) & WINDOW_MAX;
     this.#isGoing = true;
     for (const stream of [...this.#streams.values()]) {
       if (stream.id <= last) continue;
       this.#streams.delete(stream.id);
-      stream.sink.onReset('the target takes no more requests on this connection', true);
+      stream.sink.onReset('the target accepts no more requests on this connection', true);
     }
     return null;
   }

@@ -1,4 +1,4 @@
-// Frames of HTTP/2 (RFC 9113, 4 and 6), without I/O: written as bytes, and found in bytes that come in any pieces.
+// Encodes HTTP/2 frames and parses them from arbitrarily chunked bytes, without I/O (RFC 9113, 4 and 6).
 
 export const FRAME = {
   data: 0,
@@ -29,7 +29,7 @@ export const ERROR = {
 export const SETTING = { enablePush: 2, concurrentStreams: 3, initialWindow: 4, frameSize: 5, tableSize: 1 } as const;
 
 export const HEAD_BYTES = 9;
-/** What nobody has asked to be more (SETTINGS_MAX_FRAME_SIZE). */
+/** The default SETTINGS_MAX_FRAME_SIZE, which this client never raises. */
 export const FRAME_BYTES = 16_384;
 
 export function frame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
@@ -39,7 +39,7 @@ export function frame(type: number, flags: number, stream: number, payload: Buff
   return bytes;
 }
 
-/** The head alone, for a payload that goes out behind it without a copy. */
+/** Returns only the frame header, for a payload that is written after it without a copy. */
 export function frameHead(type: number, flags: number, stream: number, length: number): Buffer {
   const bytes = Buffer.allocUnsafe(HEAD_BYTES);
   writeHead(bytes, type, flags, stream, length);
@@ -68,7 +68,7 @@ export function settingsPayload(settings: readonly (readonly [id: number, value:
   return bytes;
 }
 
-/** Without the padding, and without so many bytes before it; null when there is less than it says. */
+/** Returns the payload without its padding and without the first `skipped` bytes, or null if it is too short. */
 export function unpadded(flags: number, payload: Buffer, skipped: number): Buffer | null {
   const isPadded = (flags & FLAG.padded) !== 0;
   const from = (isPadded ? 1 : 0) + skipped;
@@ -77,15 +77,15 @@ export function unpadded(flags: number, payload: Buffer, skipped: number): Buffe
 }
 
 /**
- * Hears of each whole frame; the payload is valid during the call. Data comes in pieces, as frames of their own, of which
- * the last has the flags. Null, or what is wrong with it.
+ * Receives each frame, whose payload is valid only during the callback. A DATA frame may be delivered in several
+ * chunks, of which only the last has END_STREAM. Returns null or an error message.
  */
 export type FrameSink = (type: number, flags: number, stream: number, payload: Buffer) => string | null;
 
 export class FrameReader {
   readonly #sink: FrameSink;
   #partial: Buffer | null = null;
-  /** Of a data frame that is being read. */
+  /** State of the DATA frame being read. */
   #bytesLeft = 0;
   #flags = 0;
   #stream = 0;
@@ -94,7 +94,7 @@ export class FrameReader {
     this.#sink = sink;
   }
 
-  /** Null, or what is wrong. The chunk may be overwritten after the call. */
+  /** Returns null or an error message. The chunk may be overwritten after the call. */
   feed(chunk: Buffer): string | null {
     const bytes = this.#partial === null ? chunk : Buffer.concat([this.#partial, chunk]);
     let at = 0;
@@ -108,11 +108,11 @@ export class FrameReader {
     return null;
   }
 
-  /** Where what follows begins; where it was when there is not enough of it. */
+  /** Returns the offset after the consumed bytes, which is `at` if more input is needed. */
   #begin(bytes: Buffer, at: number): number | string {
     if (bytes.length - at < HEAD_BYTES) return at;
     const length = bytes.readUIntBE(at, 3);
-    if (length > FRAME_BYTES) return `a frame of ${length} bytes, and ${FRAME_BYTES} are allowed; is this HTTP/2?`;
+    if (length > FRAME_BYTES) return `a frame of ${length} bytes exceeds the limit of ${FRAME_BYTES}; is this HTTP/2?`;
     const [type, flags] = [bytes[at + 3] as number, bytes[at + 4] as number];
     const stream = bytes.readUInt32BE(at + 5) & 0x7fffffff;
     const end = at + HEAD_BYTES + length;

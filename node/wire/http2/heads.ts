@@ -1,5 +1,5 @@
-// Heads of HTTP/2 (RFC 9113, 4.3, 8.2 and 8.3): a request's as a packed block, and an answer's out of its frames. Most
-// of a load's requests have the fields of the ones before them, so the last fields are kept as they were written.
+// Encodes HTTP/2 request headers and reassembles response headers (RFC 9113, 4.3, 8.2 and 8.3). Most requests of a load
+// test repeat the previous fields, so the last encoded block is cached.
 
 import { bytesOf } from '../http1.ts';
 import { FLAG, FRAME, HEAD_BYTES, unpadded } from './frames.ts';
@@ -9,14 +9,14 @@ export interface RequestHead {
   readonly method: string;
   /** http or https. */
   readonly scheme: string;
-  /** host[:port]; a field `host` wins. */
+  /** host[:port]. A `host` field overrides it. */
   readonly authority: string;
   readonly path: string;
-  /** Names in lower case and values alternately. */
+  /** Alternating lower-case names and values. */
   readonly fields: readonly string[];
 }
 
-/** Said in another way in HTTP/2 (RFC 9113, 8.2.2 and 8.3.1), or known better here. */
+/** Fields that HTTP/2 forbids or expresses differently (RFC 9113, 8.2.2 and 8.3.1), or that are computed here. */
 const OF_HTTP1: ReadonlySet<string> = new Set([
   'connection',
   'content-length',
@@ -32,7 +32,7 @@ interface KnownFields {
   readonly fields: readonly string[];
   readonly host: string | undefined;
   readonly list: readonly Field[];
-  /** Means the same while the encoder has seen as many changes. */
+  /** The cached block, valid while the encoder's change count equals `changes`. */
   block: Buffer | null;
   changes: number;
 }
@@ -41,12 +41,12 @@ export class RequestHeads {
   readonly #encoder = new HpackEncoder();
   #known: KnownFields = readFields([]);
 
-  /** SETTINGS_HEADER_TABLE_SIZE of the peer. */
+  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE. */
   limit(bytesMax: number): void {
     this.#encoder.limit(bytesMax);
   }
 
-  /** `bodyBytes`: null when there is no body. */
+  /** `bodyBytes` is null if there is no body. */
   encode({ method, scheme, authority, path, fields }: RequestHead, bodyBytes: number | null): Buffer {
     if (this.#known.fields !== fields) this.#known = readFields(fields);
     const known = this.#known;
@@ -57,12 +57,12 @@ export class RequestHeads {
       [':path', path],
     ];
     if (bodyBytes !== null || NEEDS_LENGTH.has(method)) start.push(['content-length', String(bodyBytes ?? 0)]);
-    // Before the fields: these may change the table, which those look into.
+    // Encoded first, because they may change the dynamic table that the other fields refer to.
     const first = this.#encoder.encode(start, (name) => (name === ':authority' ? 'kept' : 'passing'));
     const { changes } = this.#encoder;
     if (known.block !== null && known.changes === changes) return Buffer.concat([first, known.block]);
     const block = this.#encoder.encode(known.list, () => 'kept');
-    // What has just been added is written shorter next time.
+    // A block that added table entries is not cached, because it encodes shorter next time.
     known.block = changes === this.#encoder.changes ? block : null;
     known.changes = changes;
     return Buffer.concat([first, block]);
@@ -74,7 +74,7 @@ function readFields(fields: readonly string[]): KnownFields {
   let host: string | undefined;
   for (let index = 0; index < fields.length; index += 2) {
     const name = fields[index] as string;
-    // Servers drop a field with blanks around its value (RFC 9113, 8.2.1).
+    // Servers reject a field whose value has leading or trailing whitespace (RFC 9113, 8.2.1).
     const value = bytesOf((fields[index + 1] as string).trim());
     if (name === 'host') host = value;
     else if (!OF_HTTP1.has(name) && (name !== 'te' || value === 'trailers')) list.push([name, value]);
@@ -89,10 +89,10 @@ interface OpenHead {
   bytes: number;
 }
 
-/** Hears of each whole head. Null, or what is wrong with it. */
+/** Receives each complete header block. Returns null or an error message. */
 export type HeadSink = (stream: number, fields: readonly Field[], isLast: boolean) => string | null;
 
-/** Puts heads together that come in pieces, and unpacks them all: each may change the table. */
+/** Reassembles header blocks and decodes every one, because each may change the dynamic table. */
 export class AnswerHeads {
   readonly #sink: HeadSink;
   readonly #decoder = new HpackDecoder();
@@ -102,39 +102,39 @@ export class AnswerHeads {
     this.#sink = sink;
   }
 
-  /** Nothing may come between the pieces of a head (RFC 9113, 4.3). */
+  /** No other frame may interrupt a header block (RFC 9113, 4.3). */
   isCutBy(type: number, stream: number): boolean {
     return this.#open !== null && (type !== FRAME.continuation || stream !== this.#open.stream);
   }
 
   begin(flags: number, stream: number, payload: Buffer): string | null {
     const fragment = unpadded(flags, payload, (flags & FLAG.priority) === 0 ? 0 : 5);
-    if (fragment === null) return 'more padding than there is head';
+    if (fragment === null) return 'the padding of a HEADERS frame exceeds its length';
     this.#open = { stream, isLast: (flags & FLAG.endStream) !== 0, pieces: [], bytes: 0 };
     return this.goOn(flags, fragment);
   }
 
   goOn(flags: number, fragment: Buffer): string | null {
     const open = this.#open;
-    if (open === null) return 'the continuation of nothing';
-    // With what a frame costs itself: empty ones could come without end.
+    if (open === null) return 'received CONTINUATION without HEADERS';
+    // Includes the frame header, so that endless empty frames also reach the limit.
     open.bytes += HEAD_BYTES + fragment.length;
-    if (open.bytes > FIELDS_BYTES_MAX) return `a head of more than ${FIELDS_BYTES_MAX} bytes`;
+    if (open.bytes > FIELDS_BYTES_MAX) return `a header block exceeds ${FIELDS_BYTES_MAX} bytes`;
     if ((flags & FLAG.endHeaders) === 0) {
       open.pieces.push(Buffer.from(fragment));
       return null;
     }
     this.#open = null;
     const fields = this.#decoder.decode(open.pieces.length === 0 ? fragment : Buffer.concat([...open.pieces, fragment]));
-    return fields === null ? 'a head that cannot be unpacked, or is too long' : this.#sink(open.stream, fields, open.isLast);
+    return fields === null ? 'a header block cannot be decoded or is too long' : this.#sink(open.stream, fields, open.isLast);
   }
 }
 
 export interface AnswerHead {
   readonly fields: readonly Field[];
-  /** NaN when it has none. */
+  /** NaN if the status is missing or invalid. */
   readonly status: number;
-  /** Of its body, as its content-length has it; NaN when it does not say. */
+  /** Body length from content-length, or NaN if absent. */
   readonly bodyBytes: number;
 }
 

@@ -1,7 +1,7 @@
-// The tables of header compression (RFC 7541): the static one of appendix A, and the lengths of the Huffman code of
-// appendix B. That code is canonical - shorter codes first, then by symbol - so that lengths say all.
+// HPACK tables (RFC 7541): the static table of Appendix A, and the Huffman code lengths of Appendix B. The code is
+// canonical (ordered by length, then by symbol), so the lengths define it completely.
 
-/** Entry 1 first. */
+/** Index 0 holds entry 1. */
 export const staticTable: readonly (readonly [name: string, value: string])[] = [
   [':authority', ''],
   [':method', 'GET'],
@@ -66,7 +66,7 @@ export const staticTable: readonly (readonly [name: string, value: string])[] = 
   ['www-authenticate', ''],
 ];
 
-/** Bits of the codes for 0 to 255. */
+/** Code lengths in bits for the symbols 0 to 255. */
 export const huffmanBits: readonly number[] = `
   13 23 28 28 28 28 28 28 28 24 30 28 28 30 28 28 28 28 28 28 28 28 30 28 28 28 28 28 28 28 28 28
   6 10 10 12 13 6 8 11 10 10 8 11 8 6 6 6 5 5 5 6 6 6 6 6 6 6 7 8 15 6 12 10
