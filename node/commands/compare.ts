@@ -1,6 +1,7 @@
-// `quilt-swarm compare FIRST SECOND...`: what changed from the first run, or a named baseline, to each of the others, and
-// whether that is more than chance (report/compare-runs.ts). Without a budget the exit code says whether they could be
-// compared, not which was better; with one (--max-worse, --budget) it is a gate, judged by report/compare-judge.ts.
+// `quilt-swarm compare FIRST SECOND...` shows what changed between the first run, or a named baseline, and each other
+// run, and whether the change is statistically significant (report/compare-runs.ts). Without a budget, the exit code
+// only indicates whether the runs could be compared. With --max-worse or --budget, the command is a regression gate
+// (report/compare-judge.ts).
 
 import { Command } from 'commander';
 import { renderComparison } from '../../tools/scoreboard/comparison.ts';
@@ -36,10 +37,10 @@ interface Compared {
   readonly others: readonly JudgedRun[];
 }
 
-/** As many as a chart has colours. */
+/** Limited by the number of chart colors. */
 const RUNS_MAX = 6;
 
-/** The budgets of all runs as one; a run that is worse says more than one that cannot be judged. */
+/** Merges the budget verdicts of all runs. A regression takes precedence over a run that cannot be evaluated. */
 function together(others: readonly JudgedRun[]): BudgetVerdict {
   const named = (label: string, text: string): string => (others.length === 1 ? text : `${label}: ${text}`);
   const exits = others.map(({ budget }) => budget?.exit ?? 'pass').filter((exit) => exit !== 'pass');
@@ -61,9 +62,13 @@ function openFile(text: string, isGate: boolean): Result<(compared: Compared) =>
   const [, name = text, path = ''] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
   const textOf = Object.hasOwn(TEXTS, name) ? TEXTS[name] : undefined;
   if (textOf === undefined)
-    return fail({ code: 'QUILT_OUT', message: `--out ${name}: compare has no such output`, hint: suggestion(name, Object.keys(TEXTS)) });
+    return fail({
+      code: 'QUILT_OUT',
+      message: `--out ${name}: compare does not support this output`,
+      hint: suggestion(name, Object.keys(TEXTS)),
+    });
   if (name === 'junit' && !isGate)
-    return fail({ code: 'QUILT_OUT', message: '--out junit: nothing is judged without a budget', hint: 'add --max-worse 10%' });
+    return fail({ code: 'QUILT_OUT', message: '--out junit: a budget is required', hint: 'add --max-worse 10%' });
   const opened = openSummaryFile(name, path);
   return opened.ok ? ok((compared) => opened.value(textOf(compared))) : opened;
 }
@@ -77,7 +82,7 @@ async function readRuns(named: readonly string[], flags: Flags): Promise<Result<
   return allOf(runs);
 }
 
-/** With the summaries as they were recorded. */
+/** Includes the summaries exactly as they were recorded. */
 function jsonOf(runs: readonly ComparedRun[], others: readonly JudgedRun[]): string {
   const [second, ...more] = others.map(({ budget, comparison }, index) => ({
     second: runs[index + 1]!.summary,
@@ -93,7 +98,7 @@ async function compare(verb: Command): Promise<void> {
   if (flags.baseline === undefined && length < 2)
     verb.error(`error: missing required argument '${length === 0 ? 'first' : 'second'}', or --baseline NAME`);
   if (length + (flags.baseline === undefined ? 0 : 1) > RUNS_MAX)
-    verb.error(`error: at most ${RUNS_MAX} runs; quilt-swarm trend takes more`);
+    verb.error(`error: at most ${RUNS_MAX} runs can be compared; use quilt-swarm trend for more`);
   const runs = await readRuns(verb.args, flags);
   const allowance = readAllowance(flags);
   const files = allOf(flags.out.map((text) => openFile(text, hasBudget(flags))));

@@ -1,5 +1,5 @@
-// `--out junit=FILE`: the result as JUnit XML, which every CI server shows: a test for each threshold, and one for the
-// run itself, which also fails for what no threshold says. Of a comparison: a test for each budget.
+// `--out junit=FILE` writes the result as JUnit XML for CI servers. A run has one test case for each threshold, and one
+// for the run itself that covers all other failures. A comparison has one test case for each budget.
 
 import { ok } from '../base/errors.ts';
 import { type BudgetResult, type BudgetVerdict, budgetChange } from '../report/compare-judge.ts';
@@ -9,16 +9,16 @@ import { formatMeasured, formatValue } from '../report/units.ts';
 import type { OutputType } from './output.ts';
 import { openSummaryFile } from './summary-file.ts';
 
-/** XML 1.0 has no way to write most control characters, and no way to read them. */
+/** XML 1.0 cannot represent most control characters, even as references. */
 const NO_XML = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu;
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', '\n': '&#10;' };
 const escaped = (text: string): string => text.replace(NO_XML, '\ufffd').replace(/[&<>"\n]/g, (found) => ENTITIES[found]!);
 
 interface Case {
   readonly name: string;
-  /** Null = passed. */
+  /** Null if the test case passed. */
   readonly failure: string | null;
-  /** Why it is neither. */
+  /** Reason why the test case neither passed nor failed. */
   readonly skipped?: string | null;
 }
 
@@ -51,7 +51,7 @@ export function junitText(summary: Summary): string {
   const judged = thresholds.map((result) => ({ name: `${result.selector} ${result.expression}`, failure: failureOf(result) }));
   const reasons = verdict.reasons.filter(({ level }) => level !== 'note').map(({ message }) => message);
   const stuck = stuckOf(summary).map(({ text, commands }) => ({ name: 'healed', failure: [text, ...commands].join('\n') }));
-  // Faults fail a run in ways that no threshold tells.
+  // Faults can fail a run for reasons that no threshold covers.
   const isExplained = faults === undefined && verdict.exit === 'thresholdFailed' && judged.some(({ failure }) => failure !== null);
   const whole = { name: 'run', failure: verdict.verdict === 'pass' || isExplained ? null : `${verdict.verdict}: ${reasons.join('; ')}` };
   return suiteText(run.scenario, [...stuck, whole, ...judged], seconds);
@@ -60,12 +60,12 @@ export function junitText(summary: Summary): string {
 function budgetCase(result: BudgetResult): Case {
   const { what, budget, unit, first, second, limit, state } = result;
   const text = (value: number | null): string => (value === null ? 'no samples' : formatValue(value, unit));
-  const found = `${text(second)}, ${budgetChange(result)}: it was ${text(first)}, and may be ${text(limit)}`;
+  const found = `${text(second)}, ${budgetChange(result)}: the baseline is ${text(first)} and the limit is ${text(limit)}`;
   const failure = state === 'fail' ? found : state === 'no-samples' ? `first ${text(first)}, second ${text(second)}` : null;
-  return { name: `${what} ${budget}`, failure, skipped: state === 'chance' ? `may be chance: ${found}` : null };
+  return { name: `${what} ${budget}`, failure, skipped: state === 'chance' ? `may be noise: ${found}` : null };
 }
 
-/** `second`: the run that is judged. */
+/** The summary is that of the run under evaluation. */
 export function junitComparison({ run }: Summary, { obstacles, results }: BudgetVerdict): string {
   const measured = { name: 'both runs can be judged', failure: obstacles.length === 0 ? null : obstacles.join('; ') };
   return suiteText(`${run.scenario} compared`, [measured, ...results.map(budgetCase)], run.durationMs / 1000);

@@ -1,5 +1,5 @@
-// `--out md=FILE`: the result as Markdown, for a merge request or a job's summary: verdict and why, thresholds, requests.
-// Of a comparison: what is over its budget, and each request of both runs.
+// `--out md=FILE` writes the result as Markdown, for a merge request or a CI job summary. For a run it has the verdict,
+// thresholds, faults and requests. For a comparison it has the budgets, the differences and the requests of both runs.
 
 import { clean } from '../base/clean-text.ts';
 import { ok } from '../base/errors.ts';
@@ -18,10 +18,10 @@ import { documentTable, isNumeric, type Table, type TableCell } from '../report/
 import type { OutputType } from './output.ts';
 import { openSummaryFile } from './summary-file.ts';
 
-/** Of the requests; the file is read in a browser's column. */
+/** Maximum number of rows in a table, so that the text stays readable in a merge request. */
 const ROWS_MAX = 30;
 
-/** Names are the user's, or the target's: text, whatever stands in them. */
+/** Escapes Markdown syntax, because names come from users and targets. */
 const escaped = (text: string): string => clean(text).replace(/[\\`*_{}[\]<>|#@~$&]/g, (found) => `\\${found}`);
 const row = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
 const cellText = ({ text, tone }: TableCell): string => (tone === 'bad' && text !== '' ? `**${escaped(text)}**` : escaped(text));
@@ -37,7 +37,7 @@ function table(model: Table, rowsMax = ROWS_MAX): string[] {
   ];
 }
 
-/** Commands are indented as code: nothing in them can end that. */
+/** Commands are written as indented code, which no content can terminate early. */
 const stuckText = (summary: Summary): string[] =>
   stuckOf(summary).flatMap(({ text, commands }) => {
     const lines = commands.flatMap((command) => command.split('\n'));
@@ -79,9 +79,9 @@ export function markdownText(summary: Summary): string {
 export interface ComparedRuns {
   readonly first: Summary;
   readonly second: Summary;
-  /** Null = nobody said how much worse it may be. */
+  /** Null if no budget was given. */
   readonly budget: BudgetVerdict | null;
-  /** Why the figures of the two are not the same thing; null = they are. */
+  /** Explains why the runs are not comparable; null if they are. */
   readonly warning: string | null;
   readonly comparison?: Comparison;
 }
@@ -94,7 +94,7 @@ const differenceLines = (comparison: Comparison): string[] => [
 export function markdownComparison({ first, second, budget, warning, comparison }: ComparedRuns): string {
   const word = budget === null ? 'Compared' : budgetOutcome(budget).word;
   return [
-    `### ${word}: ${escaped(second.run.scenario)} beside an earlier run`,
+    `### ${word}: ${escaped(second.run.scenario)} compared with an earlier run`,
     ...(budget === null ? [] : ['', escaped(budgetSentence(budget))]),
     ...(budget?.obstacles ?? []).flatMap((text) => ['', escaped(text)]),
     ...(warning === null ? [] : ['', escaped(warning)]),

@@ -1,5 +1,5 @@
-// Numbers as people read them: three significant figures where more would be noise, a unit always, thin columns. Pure
-// text; shared by the verdict's sentences and by everything that draws a board or a summary.
+// Formats numbers for display, usually with three significant digits and a unit. All outputs and the verdict's messages
+// share these functions.
 
 import type { MetricUnit } from './stats-types.ts';
 
@@ -12,7 +12,10 @@ export function formatCount(value: number): string {
 /** 1 group, 2 groups. */
 export const plural = (count: number, noun: string): string => `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
 
-/** `a, b and 3 more`. `more` words the rest; `count` is of all, where `texts` are only some of them. */
+/**
+ * Formats a truncated list such as `a, b and 3 more`. `more` formats the number of omitted items. `count` is the total
+ * number of items, if `texts` holds only some of them.
+ */
 export const firstFew = (texts: readonly string[], shown: number, more: (rest: number) => string, count = texts.length): string =>
   `${texts.slice(0, shown).join(', ')}${count > shown ? more(count - shown) : ''}`;
 
@@ -23,7 +26,7 @@ export function formatNumber(value: number): string {
   return value.toFixed(size >= 10 ? 1 : size >= 1 ? 2 : 3);
 }
 
-/** At most five characters and a prefix, for chart axes and live tiles: 2.5, 9999, 12.3 k, 1.23 M. */
+/** Formats a number with an SI prefix, for chart axes and live tiles: 2.5, 9999, 12.3 k, 1.23 M. */
 export function formatCompact(value: number): string {
   const size = Math.abs(value);
   const [divisor, prefix] = size >= 1e9 ? [1e9, ' G'] : size >= 1e6 ? [1e6, ' M'] : size >= 1e4 ? [1e3, ' k'] : [1, ''];
@@ -31,23 +34,23 @@ export function formatCompact(value: number): string {
   return `${Number((value / divisor).toFixed(scaled >= 100 ? 0 : scaled >= 10 ? 1 : 2))}${prefix}`;
 }
 
-/** A rate a second: whole from ten on, one decimal below, two below one. */
+/** Formats a rate per second: no decimals from 10 up, one below 10, and two below 1. */
 export function formatRate(perS: number): string {
   const digits = perS >= 9.95 ? 0 : perS >= 0.995 ? 1 : 2;
   return digits === 0 ? formatCount(perS) : perS.toFixed(digits).replace(/\.?0+$/, '');
 }
 
-/** Milliseconds in the unit that suits them: 0.25 ms, 12.3 ms, 1.23 s, 2 m 05 s. */
+/** Formats milliseconds in a suitable unit: 0.250 ms, 12.3 ms, 1.23 s, 2 m 05 s. */
 export function formatMs(ms: number): string {
   const size = Math.abs(ms);
   if (size === 0) return '0 ms';
-  // Always three figures, also of 30.0: in a column the points then stand below one another.
+  // Trailing zeros are kept (30.0), so that the decimal points line up in a column.
   if (size < 999.5) return `${ms.toFixed(size >= 99.95 ? 0 : size >= 9.995 ? 1 : size >= 0.9995 ? 2 : 3)} ms`;
   if (size < 59_995) return `${(ms / 1000).toFixed(size < 9_995 ? 2 : 1)} s`;
   return formatDuration(ms);
 }
 
-/** Clock-like length: 32 s, 2 m 05 s, 1 h 02 m. */
+/** Formats a duration: 32 s, 2 m 05 s, 1 h 02 m. */
 export function formatDuration(ms: number): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 60) return `${seconds} s`;
@@ -56,7 +59,7 @@ export function formatDuration(ms: number): string {
   return `${Math.floor(seconds / 3600)} h ${pad(Math.floor(seconds / 60) % 60)} m`;
 }
 
-/** 00:32, 12:05, 1:02:03: the same width for as long as possible, for lines that are redrawn. */
+/** Formats a time as 00:32, 12:05 or 1:02:03. The width rarely changes, which suits lines that are redrawn. */
 export function formatClock(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1000));
   const pad = (value: number): string => value.toString().padStart(2, '0');
@@ -70,7 +73,7 @@ export const formatOffset = (ms: number): string => `${ms <= -500 ? '−' : ''}$
 /** The size of a relative change in percent, without sign or unit: 0.053 -> '5.3', 29 -> '2,900'. */
 export const formatChangePercent = (ratio: number): string => (ratio * 100 < 10 ? (ratio * 100).toFixed(1) : formatCount(ratio * 100));
 
-/** A share (0 to 1) as per cent. Never rounded to 0 or 100 when it is neither: 99.99 % is not all. */
+/** Formats a ratio from 0 to 1 as a percentage. A value that is not exactly 0 or 100 % is never rounded to either. */
 export function formatPercent(share: number): string {
   const percent = share * 100;
   if (percent === 0 || percent === 100) return `${percent} %`;
@@ -80,7 +83,7 @@ export function formatPercent(share: number): string {
   return `${percent.toFixed(digits)} %`;
 }
 
-/** Of `memoryMb` in a generator's health. */
+/** The unit of `memoryMb` in the generator's health data. */
 export const BYTES_PER_MB = 1e6;
 
 export function formatBytes(bytes: number): string {
@@ -94,10 +97,10 @@ export function formatBytes(bytes: number): string {
   return `${unit === 0 ? formatCount(value) : formatNumber(value)} ${units[unit]}`;
 }
 
-/** Dollars to the cent; below ten cents to the hundredth of one, so that a small run is not free. */
+/** Formats dollars with two decimals, or four below ten cents so that a small run does not appear to be free. */
 export const formatUsd = (usd: number): string => `${usd.toFixed(usd !== 0 && Math.abs(usd) < 0.1 ? 4 : 2)} USD`;
 
-/** A value of a metric with its unit. `percent` is a share from 0 to 1. */
+/** Formats a metric value with its unit. A `percent` value is a ratio from 0 to 1. */
 export function formatValue(value: number, unit: MetricUnit): string {
   switch (unit) {
     case 'ms':
@@ -117,7 +120,7 @@ export function formatValue(value: number, unit: MetricUnit): string {
   }
 }
 
-/** Of a whole unit, for figures that need all their digits. */
+/** The scale factor and suffix of each base unit, for values that need all their digits. */
 const PLAIN_UNITS: Readonly<Record<MetricUnit, { readonly perUnit: number; readonly word: string }>> = {
   ms: { perUnit: 1, word: ' ms' },
   bytes: { perUnit: 1, word: ' B' },
@@ -128,7 +131,7 @@ const PLAIN_UNITS: Readonly<Record<MetricUnit, { readonly perUnit: number; reado
   count: { perUnit: 1, word: '' },
 };
 
-/** A value that `formatValue` would round away: 0.0015, 2e-6 ms. Null for any other. */
+/** Formats a value that `formatValue` would round away, such as 0.0015 or 2e-6 ms. Returns null for any other value. */
 export function formatTiny(value: number, unit: MetricUnit): string | null {
   const { perUnit, word } = PLAIN_UNITS[unit];
   const plain = Number((value * perUnit).toPrecision(3));
@@ -137,12 +140,12 @@ export function formatTiny(value: number, unit: MetricUnit): string | null {
 }
 
 const DIGITS_MAX = 9;
-/** The same for 1 %, 1.0 % and 1.00 %. */
+/** Normalizes the number in a text, so that 1 %, 1.0 % and 1.00 % compare as equal. */
 const readingOf = (text: string): string => text.replace(/^-?[\d,.]+/, (number) => `${Number(number.replaceAll(',', ''))}`);
 
 /**
- * What was measured against a limit. Where it would read like the limit itself, with as many digits as it takes to see
- * on which side of that it lies: 1.004 % of at most 1 %.
+ * Formats a value that is compared with a limit. If it would look equal to the limit, digits are added until the
+ * difference shows: 1.004 % against a limit of 1 %.
  */
 export function formatMeasured(value: number, limit: number, unit: MetricUnit): string {
   const text = formatValue(value, unit);

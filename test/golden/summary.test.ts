@@ -1,6 +1,6 @@
-// What a person reads at the end of a run, as it stands on the screen. A change here is a change users see: look at the
-// files, then update with `npx vitest run --config test/vitest.config.ts test/golden/summary.test.ts -u`: what stands
-// after `-u` is taken for its value, and the whole suite runs.
+// Golden files of the full summary and the live view. Users see any change here, so review the files after updating
+// them with `npx vitest run --config test/vitest.config.ts test/golden/summary.test.ts -u`. Keep `-u` last: a path
+// after it is taken as its value, and the whole suite runs.
 
 import { describe, expect, it } from 'vitest';
 import { boardView } from '../../node/report/board-view.ts';
@@ -45,8 +45,8 @@ describe('the summary', () => {
   });
 });
 
-describe('the board', () => {
-  it.each([60, 80, 120])('at %i columns, while all is well and when a node is lost', async (columns) => {
+describe('the live view', () => {
+  it.each([60, 80, 120])('at %i columns, in a healthy run and after a node is lost', async (columns) => {
     const well = boardView(sampleAggregate(12), sampleBoardFacts());
     const lost = boardView(
       sampleAggregate(22),

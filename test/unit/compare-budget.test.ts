@@ -1,5 +1,5 @@
-// Budgets of `compare`: what people may write, what is over, and that chance alone fails nothing while a real change is
-// found all the same.
+// Tests the budgets of `compare`: their syntax, their evaluation, and that sampling noise fails no budget while a real
+// regression does.
 
 import { describe, expect, it } from 'vitest';
 import { keyedRng } from '../../node/base/rng.ts';
@@ -32,7 +32,7 @@ const value = <T>(result: { ok: true; value: T } | { ok: false; problems: readon
 const states = (texts: readonly string[], changes: Partial<BudgetsInit> = {}) =>
   value(judged(texts, changes)).results.map(({ state }) => state);
 
-describe('the words of a budget', () => {
+describe('budget syntax', () => {
   it.each<[string, object]>([
     ['http_req_duration: p(95)<+10%', { metric: 'http_req_duration', isMost: true, change: 0.1, isPercent: true }],
     ['http_req_duration{name:"log in: now"} p95 <= +50ms', { tags: { name: 'log in: now' }, change: 50, isPercent: false }],
@@ -46,14 +46,14 @@ describe('the words of a budget', () => {
     ['http_req_duration: faster', 'is no budget'],
     ['http_req_duration: p(95)==10%', 'a most or a least'],
     ['checks: rate>1%', 'more than before'],
-  ])('%s is refused', (text, message) => {
+  ])('rejects %s', (text, message) => {
     expect(parseBudget(text)).toMatchObject({
       ok: false,
       problems: [{ message: expect.stringContaining(message), hint: expect.any(String) }],
     });
   });
 
-  it('a file has them as a scenario has its thresholds', () => {
+  it('reads a budget file in the format of scenario thresholds', () => {
     const file = 'http_req_duration: [p(95)<+10%, p(50)<+5%]\nhttp_req_failed: rate<+1%\n';
     expect(value(parseBudgets(file, 'b.yaml')).map(({ expressionText }) => expressionText)).toEqual([
       'p(95)<+10%',
@@ -66,7 +66,7 @@ describe('the words of a budget', () => {
 });
 
 describe('a budget', () => {
-  it('is kept by a run beside itself, by any figure of it', () => {
+  it('is met for every statistic when a run is compared with itself', () => {
     const texts = [
       ...['p50', 'p90', 'p95', 'p99', 'avg', 'count'].map((what) => `http_req_duration: ${what}<+0%`),
       'http_req_duration{group:viewers}: p95<+0%',
@@ -79,13 +79,13 @@ describe('a budget', () => {
     expect(value(judged([], { worseMax: 0 })).results.length).toBeGreaterThan(3);
   });
 
-  it('says what no summary holds, and what is misspelt', () => {
+  it('reports misspelled metrics and statistics that a summary lacks', () => {
     expect(judged(['http_req_duraton: p95<+1%'])).toMatchObject({ ok: false, problems: [{ hint: 'did you mean http_req_duration?' }] });
     expect(judged(['http_req_duration: p(99.9)<+1%'])).toMatchObject({ ok: false, problems: [{ hint: expect.stringContaining('p(99)') }] });
     expect(judged(['http_req_duration: rate<+1%'])).toMatchObject({ ok: false, problems: [{ code: 'QUILT_THRESHOLD_AGGREGATION' }] });
   });
 
-  it('counts errors and failed endpoints, and takes what nobody counted for zero', () => {
+  it('counts errors and failed endpoints, and treats a missing counter as zero', () => {
     const second = { ...run, errors: { ...run.errors, targetTotal: run.errors.targetTotal + 1000 } };
     expect(states(['errors: count<+10', 'errors{side:generator}: count<+1', 'ep_failed: count<+1'], { second })).toEqual([
       'fail',
@@ -102,11 +102,11 @@ describe('a budget', () => {
     ['errors{caus:timeout}: count<+1', 'cause'],
     ['http_req_duration: max<+1%', 'percentile'],
     ['fault_recovery: p95<+1%', 'threshold'],
-  ])('%s is refused, and no regression', (text, hint) => {
+  ])('rejects %s instead of reporting a regression', (text, hint) => {
     expect(judged([text])).toMatchObject({ ok: false, problems: [{ hint: expect.stringContaining(hint) }] });
   });
 
-  it('is not kept by what was never measured', () => {
+  it('is not met by a metric without samples', () => {
     const verdict = value(judged(['http_req_duration{group:nobody}: p95<+10%']));
     expect(verdict).toMatchObject({ exit: 'thresholdFailed', results: [{ state: 'no-samples' }] });
     const others = (name: string): Summary => ({ ...run, requests: { leftOut: 0, rows: [row(name, 100, () => 1)] } });
@@ -118,7 +118,7 @@ describe('a budget', () => {
     ['stopped', 'fail', 'stoppedByOperator', 'generatorOverloaded'],
     ['stopped-answering', 'fail', 'thresholdFailed', 'thresholdFailed'],
     ['threshold-failed', 'fail', 'thresholdFailed', 'pass'],
-  ])('beside a run that was %s', (code, level, exit, expected) => {
+  ])('against a run with the reason %s', (code, level, exit, expected) => {
     const verdict = { verdict: 'fail', exit, exitCode: 99, reasons: [{ code, level, message: 'why' }] } as const;
     const second = { ...run, verdict };
     const found = value(judged(['http_req_duration: p95<+10%'], { second }));
@@ -127,7 +127,7 @@ describe('a budget', () => {
   });
 });
 
-/** Of `count` samples. */
+/** Builds a request row from `count` samples. */
 function row(name: string, count: number, sampleOf: () => number, failed = 0): RequestSummary {
   const histogram = createHistogram();
   for (let index = 0; index < count; index++) record(histogram, sampleOf());
@@ -136,9 +136,9 @@ function row(name: string, count: number, sampleOf: () => number, failed = 0): R
   return { name, type: 'http', group: null, count, ratePerS: 1, failed, p50: at(50), p95: at(95), p99: at(99), max };
 }
 
-describe('chance', () => {
+describe('sampling noise', () => {
   const PAIRS = 400;
-  /** Share of pairs that fail with answers `slower` times as long in the second run, at most 10 % allowed. */
+  /** Returns the fraction of run pairs that exceed a budget of 10 % when the second run's latency is `slower` times as high. */
   function failing(count: number, slower: number): number {
     const rng = keyedRng(11, count, Math.round(slower * 10));
     const answer = (): number => 100 * Math.exp((rng.float() + rng.float() + rng.float() + rng.float() - 2) * 0.9);
@@ -151,7 +151,7 @@ describe('chance', () => {
     return failed / PAIRS;
   }
 
-  it.each([5, 20, 100, 1000])('fails hardly any of two like runs of %i samples', (count) => {
+  it.each([5, 20, 100, 1000])('rarely fails two equivalent runs of %i samples', (count) => {
     expect(failing(count, 1)).toBeLessThan(0.02);
   });
 
@@ -159,17 +159,17 @@ describe('chance', () => {
     [1000, 1.5],
     [100, 2.5],
     [20, 6],
-  ])('does not hide, in %i samples, answers that take %d times as long', (count, slower) => {
+  ])('does not hide, in %i samples, responses that take %d times as long', (count, slower) => {
     expect(failing(count, slower)).toBeGreaterThan(0.95);
   });
 
-  it('is told', () => {
+  it('is reported', () => {
     const pairs = [[row('a', 100, () => 5), row('a', 100, () => 5, 1)]] as const;
     expect(value(judged([], { pairs, worseMax: 0.1 }))).toMatchObject({ exit: 'pass', results: [{ state: 'chance' }, { state: 'pass' }] });
   });
 });
 
-describe('a request of one run alone', () => {
+describe('a request that only one run made', () => {
   const withRows = (rows: RequestSummary[], changes: Partial<Summary['run']> = {}): Summary => ({
     ...run,
     run: { ...run.run, ...changes },
@@ -187,7 +187,7 @@ describe('a request of one run alone', () => {
     ]);
   });
 
-  it('is missed when the same scenario no longer makes it', () => {
+  it('is reported as missing when the same scenario no longer makes it', () => {
     const first = withRows([both, row('b', 50, () => 5)]);
     expect(judgedRows(first, withRows([both]))).toMatchObject([{ what: 'b failed', second: null, state: 'no-samples' }]);
     expect(judgedRows(first, withRows([both], { planHash: 'another' }))).toEqual([]);
@@ -195,7 +195,7 @@ describe('a request of one run alone', () => {
   });
 });
 
-it('what is over comes first, and by how much', () => {
+it('lists exceeded budgets first, with the size of the change', () => {
   const slow = (factor: number): Summary => ({
     ...run,
     requests: { leftOut: 0, rows: [row('fast', 900, () => 9), row('slow\u001b[2J', 900, () => 50 * factor)] },

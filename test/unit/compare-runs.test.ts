@@ -1,5 +1,5 @@
-// Whether a difference between runs is real: the arithmetic against tables, and verdicts on simulated runs whose truth
-// is known. How often they are right is measured by the benchmark regression-power.
+// Tests the significance of differences between runs: the arithmetic against statistical tables, and the verdicts on
+// simulated runs with a known effect. The regression-power benchmark measures the error rates.
 
 import { expect, it } from 'vitest';
 import { baselineText, parseRun } from '../../node/commands/parts/compared-run.ts';
@@ -42,11 +42,11 @@ it.each([
   [0.01, 10, 3.169],
   [0.001, 16, 4.015],
   [0.05, 1000, 1.962],
-])('knows t at a risk of %f with %i degrees', (risk, degrees, t) => {
+])('computes the t quantile for alpha %f and %i degrees of freedom', (risk, degrees, t) => {
   expect(studentT(risk, degrees)).toBeCloseTo(t, 3);
 });
 
-it('takes a ramp for noise only where the other run has none', () => {
+it('treats a ramp as noise only if the other run has none', () => {
   const ramp = (value: number, slope: number) => ({
     value,
     below: 0,
@@ -58,7 +58,7 @@ it('takes a ramp for noise only where the other run has none', () => {
   expect(intervalOf(ramp(100, 0), ramp(110, 1.1), rule).low).toBeLessThan(0);
 });
 
-it('finds the request that got slower, with the truth inside the interval', () => {
+it('finds the request that became slower, with the true change inside the interval', () => {
   const { verdict, method, first, interval } = found(base, slower, 'http:buy p95')!;
   expect([verdict, method]).toEqual(['worse', 'windows']);
   expect(interval!.low).toBeLessThan(0.3 * first!);
@@ -68,7 +68,7 @@ it('finds the request that got slower, with the truth inside the interval', () =
   expect(found(base, base, 'http:list p50')?.verdict).toBe('same');
 });
 
-it('is not misled by a target that wanders, as counts alone are', () => {
+it('accounts for a drifting target, which misleads intervals based on counts', () => {
   const first = madeRun({ seed: 3, seconds: 48, wander: 0, slowerAt: (second) => 1 + 0.2 * Math.sin(second / 5) });
   const second = madeRun({ seed: 4, seconds: 48, wander: 0, slowerAt: (at) => 1.25 - 0.2 * Math.sin(at / 5) });
   const budget = 'http_req_duration{name:buy}: med<+2%';
@@ -78,24 +78,24 @@ it('is not misled by a target that wanders, as counts alone are', () => {
   expect(compareRuns(bare, second).notes.join()).toContain('run 3 comes without its windows');
 });
 
-it('lets no stall pass a budget as chance', () => {
+it('does not excuse a stall as noise', () => {
   const stalled = madeRun({ seed: 5, seconds: 48, wander: 0, slowerAt: (second) => (second >= 30 && second < 34 ? 10 : 1) });
   expect(gate(base, stalled, 'http_req_duration{name:buy}: p(95)<+10%')).toMatchObject({ state: 'fail', interval: {} });
 });
 
-it('tells nothing by a tainted run', () => {
+it('draws no conclusion from a tainted run', () => {
   const verdict = { ...slower.summary.verdict, verdict: 'tainted' } as const;
   expect(found(base, { ...slower, summary: { ...slower.summary, verdict } }, 'http:buy p95')?.verdict).toBe('cannot tell');
 });
 
-it('names another scenario on the page, as text', () => {
+it('reports a different scenario on the page, with its name escaped', () => {
   const other = { ...slower, label: '<img>', summary: { ...slower.summary, run: { ...slower.summary.run, scenario: '<img>' } } };
   const text = comparePage(base, [{ ...other, comparison: compareRuns(base, other), budget: null, warning: null }]);
   expect(text).toContain('run 1 is of another scenario: shop');
   expect(text).not.toMatch(/<img|NaN/);
 });
 
-it('takes a stall of the baseline for no excuse of a run that is slower throughout', () => {
+it('does not let a stall in the baseline excuse a run that is slower throughout', () => {
   const stalled = madeRun({ seed: 1, seconds: 48, wander: 0, slowerAt: (second) => (second >= 30 && second < 32 ? 10 : 1) });
   const tripled = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 3 });
   const states = [tripled, base].map((second) => gate(stalled, second, 'http_req_duration{name:buy}: p(95)<+10%')?.state);
@@ -107,16 +107,16 @@ it.each(['utf8', 'utf16le'] as const)('reads a baseline that Windows saved as %s
   expect(read).toMatchObject({ value: { summary: { requests: base.summary.requests } } });
 });
 
-it.each(['', '"p95":"$1",'])('refuses a baseline with %j for a figure, against which all would pass', (edited) => {
+it.each(['', '"p95":"$1",'])('rejects a baseline with %j in place of a statistic, against which every run would pass', (edited) => {
   const read = parseRun(Buffer.from(baselineText(base).replace(/"p95":([\d.]+),/g, edited)), 'main');
-  expect(read).toMatchObject({ problems: [{ message: expect.stringMatching(/^main is damaged at .*p95/) }] });
+  expect(read).toMatchObject({ problems: [{ message: expect.stringMatching(/^main is corrupt at .*p95/) }] });
 });
 
-it('holds the truth where the target wanders slowly', () => {
+it('keeps the coverage of its intervals when the target drifts slowly', () => {
   expect(coverageOf(100, 288, 0.97)).toBeGreaterThan(0.88);
 });
 
-it('judges a gauge by its level over time, also below zero, and not by a baseline that lacks it', () => {
+it('compares a gauge by its time average, even below zero, unless the baseline lacks it', () => {
   const queued = (level: number) => madeRun({ seed: 1, seconds: 12, queueAt: (second) => level + (second % 2) });
   const [short, long, owing] = [queued(50), queued(80), queued(-20)];
   expect(found(short, long, 'queue avg')).toMatchObject({ first: 50.5, second: 80.5, verdict: 'changed', method: 'windows' });
@@ -135,7 +135,7 @@ function trend(metric: string, value: number, tags = {}): Series {
 it.each([
   ['call_mos: p(5)>-5%', 2, 'fail'],
   ['call_mos{codec:opus}: p(99.9)>-5%', 4, 'pass'],
-])('judges %s by the windows, and refuses it without them', (budget, value, state) => {
+])('evaluates %s from the windows, and rejects it without them', (budget, value, state) => {
   const calls = (mos: number) =>
     madeRun({ seed: 1, seconds: 2, seriesAt: () => [trend('sip_mos', 4, { codec: 'opus' }), trend('h323_mos', mos)] });
   expect(gate(calls(4), calls(2), budget)).toMatchObject({ second: expect.closeTo(value), state });
@@ -143,7 +143,7 @@ it.each([
   expect(gate(baseline, calls(2), budget)).toBeUndefined();
 });
 
-it('takes neither idle seconds nor the last, short window for unsteady throughput', () => {
+it('does not mistake idle seconds or the short last window for unsteady throughput', () => {
   const profiler = createProfiler(TYPES);
   const add = (startMs: number, series: Series) => profiler.add({ startMs, durationMs: 1000, series: [series], health: HEALTH });
   const bought = trend('http_req_duration', 5, { name: 'buy' });
@@ -152,7 +152,7 @@ it('takes neither idle seconds nor the last, short window for unsteady throughpu
   expect(new Set(profiler.finish(base.summary, 0)?.['http:buy per s']?.curve)).toEqual(new Set([20]));
 });
 
-it('calls an outage worse before all else, and its end better', () => {
+it('ranks an outage as the worst difference, and its absence as better', () => {
   const down = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 2, isDownAt: (second) => second >= 20 && second < 29 });
   expect(compareRuns(base, down).differences[0]).toMatchObject({ key: 'http:buy share', verdict: 'worse' });
   expect(found(down, base, 'http:buy share')?.verdict).toBe('better');
@@ -160,14 +160,14 @@ it('calls an outage worse before all else, and its end better', () => {
   expect(first! + interval!.low).toBeGreaterThanOrEqual(0);
 });
 
-it('does not praise quick failures', () => {
+it('does not count fast failures as better latency', () => {
   const failing = madeRun({ seed: 2, seconds: 48, wander: 0, slowerAt: () => 0.1, isDownAt: () => true });
   const { differences, notes } = compareRuns(base, failing);
   expect(differences.filter(({ verdict }) => verdict === 'better')).toEqual([]);
   expect(notes.join()).toContain('more requests failed');
 });
 
-it("does not charge the generator's lateness to the target, nor excuse more than it explains", () => {
+it("does not attribute the generator's lateness to the target, or excuse more than it explains", () => {
   const late = (latenessMs: number, factor: number) => madeRun({ seed: 1, seconds: 12, latenessMs, slowerAt: () => factor });
   const [first, second] = [late(5, 1), late(80, 1.3)];
   expect([second, late(80, 3)].map((run) => found(first, run, 'http:buy p50')?.verdict)).toEqual(['cannot tell', 'worse']);
@@ -177,7 +177,7 @@ it("does not charge the generator's lateness to the target, nor excuse more than
 it.each([
   [2, 'cannot tell'],
   [8, 'worse'],
-])('says of slower joins within %i s: %s', (seconds, verdict) => {
+])('rates slower joins within %i s as: %s', (seconds, verdict) => {
   const joining = (ms: number) =>
     madeRun({ seed: 1, seconds: 12, seriesAt: (at) => (at < seconds ? [trend('ep_join_duration', ms)] : []) });
   expect(found(joining(60), joining(130), 'ep_join_duration p50')?.verdict).toBe(verdict);

@@ -1,5 +1,5 @@
-// The pure parts of the console's page: the history as columns, thinning, the heat map's numbers, formats, marks, the
-// node table's order, words of the schema, waits, and two runs compared.
+// Tests the pure modules of the console page: the columnar history, downsampling, the heat map, formatting,
+// annotations, the node table, schema completion, reconnect backoff, and the comparison of two runs.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -47,7 +47,7 @@ const message = (isWhole: boolean, seconds: readonly number[], value = (second: 
 const active = (history: History): number[] => [...(history.column(loadKey('g', 'active')) ?? [])];
 
 describe('the history', () => {
-  it('appends, puts changed points over old ones, and keeps order when one comes late', () => {
+  it('appends points, overwrites changed ones, and keeps the order when one arrives late', () => {
     const history = new History();
     history.apply(message(true, [0, 1, 3]));
     history.apply(message(false, [3, 4], (second) => second * 10));
@@ -58,7 +58,7 @@ describe('the history', () => {
     expect(history.column(metricKey('m', 'g', 'perS'))?.every(Number.isNaN)).toBe(true);
   });
 
-  it('is the same whatever the order and however often points come', () => {
+  it('is independent of the order and repetition of points', () => {
     const seconds = fc.array(fc.integer({ min: 0, max: 3000 }), { minLength: 1, maxLength: 60 });
     fc.assert(
       fc.property(seconds, (all) => {
@@ -72,7 +72,7 @@ describe('the history', () => {
     );
   });
 
-  it('grows over its capacity, and appending then copies no column', () => {
+  it('grows beyond its initial capacity, and then appends without copying a column', () => {
     const history = new History();
     history.apply(
       message(
@@ -86,7 +86,7 @@ describe('the history', () => {
     expect(active(history).at(-1)).toBe(3000);
   });
 
-  it('forgets all at a whole, and has what was planned from the timeline', () => {
+  it('is replaced by a full timeline, and takes the planned load from it', () => {
     const history = new History();
     history.apply(message(true, [0, 1, 2]));
     const whole = message(true, [1, 2]);
@@ -96,7 +96,7 @@ describe('the history', () => {
     expect([...(history.column(loadKey('g', 'planned')) ?? [])]).toEqual([7, 8]);
   });
 
-  it('adds the heat maps of groups up, also where a group comes later', () => {
+  it('sums the heat maps of groups, including a group that appears later', () => {
     const history = new History();
     history.apply(message(true, [0, 1]));
     const two = message(false, [1, 2]);
@@ -107,7 +107,7 @@ describe('the history', () => {
     expect([...(history.heat('m')?.counts ?? [])]).toEqual([0, 0, 1, 1, 0, 1, 2, 5, 1]);
   });
 
-  it('knows that there were no errors of a cause where none are told', () => {
+  it('records zero errors for a cause that a message omits', () => {
     const history = new History();
     history.apply(message(true, [0, 1]));
     const later = message(false, [1, 2]);
@@ -119,7 +119,7 @@ describe('the history', () => {
     expect(commonCauses(history, 'other')).toEqual([]);
   });
 
-  it('has percentiles of all groups from the swarm, and of the only group where there is one', () => {
+  it("uses the swarm's overall percentiles, or those of the only group", () => {
     const history = new History();
     history.apply(message(true, [0, 1]));
     const p50 = (): number[] => [...(latencyChart(history, 'm', ALL, undefined).lines.at(-1)?.read() ?? [])];
@@ -139,7 +139,7 @@ describe('the history', () => {
   });
 });
 
-describe('thinning', () => {
+describe('downsampling', () => {
   it('keeps the peak of one second in three hours, and draws few points', () => {
     const times = Float64Array.from({ length: 10_800 }, (_, second) => second * 1000);
     const column = new Float32Array(10_800).fill(1);
@@ -150,7 +150,7 @@ describe('thinning', () => {
     expect(x.every((at, index) => index === 0 || at >= (x[index - 1] as number))).toBe(true);
   });
 
-  it('leaves few points as they are, with nothing for what was not recorded', () => {
+  it('leaves short series unchanged, with null for missing values', () => {
     const { x, columns } = thin(Float64Array.of(0, 1000, 2000), [Float32Array.of(1, Number.NaN, 3), null], 0, 3, 100);
     expect({ x, columns }).toEqual({
       x: [0, 1000, 2000],
@@ -161,7 +161,7 @@ describe('thinning', () => {
     });
   });
 
-  it('sums what is there', () => {
+  it('sums the values that are present', () => {
     expect([...sumOf([Float32Array.of(1, Number.NaN, Number.NaN), null, Float32Array.of(2, 5, Number.NaN)], 3)]).toEqual([
       3,
       5,
@@ -176,7 +176,7 @@ describe('the heat map', () => {
   for (let second = 0; second < 100; second++) counts[second * 3 + 1] = 1000;
   counts[50 * 3 + 2] = 1;
 
-  it('shows one slow answer among thousands, in its column and no other', () => {
+  it('shows one slow response among thousands, only in its own column', () => {
     const { strength, bandCount, columns } = heatPicture({ times, stepMs: 1000, counts, bands: 3 }, 0, 100_000, 20);
     expect(columns).toHaveLength(20);
     const slow = columns.map((_, column) => strength[column * bandCount + 2] as number);
@@ -185,14 +185,14 @@ describe('the heat map', () => {
     expect(Math.max(...strength)).toBe(1);
   });
 
-  it('puts columns where they are while the picture moves', () => {
+  it('keeps column boundaries fixed while the view scrolls', () => {
     const one = heatPicture({ times, stepMs: 1000, counts, bands: 3 }, 10_000, 60_000, 10);
     const next = heatPicture({ times, stepMs: 1000, counts, bands: 3 }, 11_000, 61_000, 10);
     expect(one.columns[0]?.left).toBeCloseTo(0);
     expect(next.columns[0]?.left).toBeCloseTo(-0.02);
   });
 
-  it('names its bands', () => {
+  it('labels its bands', () => {
     expect([0, 1, 2].map((band) => bandLabel([10, 100], band, (ms) => `${ms} ms`))).toEqual(['to 10 ms', 'to 100 ms', 'over 100 ms']);
   });
 });
@@ -216,16 +216,16 @@ describe('texts', () => {
     [formatUsd(12.4), '12.40 USD'],
   ])('%s', (made, expected) => expect(made).toBe(expected));
 
-  it('show what is invisible, and cut whole characters', () => {
+  it('make invisible characters visible, and truncate at character boundaries', () => {
     expect(shown('a\u001b[31m\r\n\u202eb\u007f\u0085')).toBe('a␛[31m␍␊⟨202e⟩b␡⟨85⟩');
     expect(shown('a\u200bb\u{e0041}\u3164\ud800\ufff9\u2800')).toBe('a⟨200b⟩b⟨e0041⟩⟨3164⟩⟨d800⟩⟨fff9⟩⟨2800⟩');
-    expect(shown('❤️ Zoë 東京 שלום'), 'what is written somewhere stays as it is').toBe('❤️ Zoë 東京 שלום');
+    expect(shown('❤️ Zoë 東京 שלום'), 'text in real scripts is unchanged').toBe('❤️ Zoë 東京 שלום');
     expect(shown(`e${'\u0301'.repeat(40)}!`)).toBe('e\u0301\u0301\u0301\u0301⟨36 marks⟩!');
     expect(cut('abc', 3)).toBeNull();
     expect(cut('ab😀c', 3)).toBe('ab');
   });
 
-  it('are bounded where nobody cuts them', () => {
+  it('are truncated by default', () => {
     const long = shown('x'.repeat(1_000_000));
     expect(long).toBe(`${'x'.repeat(300)}… (999700 more)`);
     expect(shown('x'.repeat(50), 8)).toBe('xxxxxxxx… (42 more)');
@@ -238,7 +238,7 @@ describe('texts', () => {
     ['node-1.eu-central-1.example', ['node-1.', 'eu-central-1.', 'example']],
   ])('may be broken into lines: %s', (text, expected) => expect(pieces(text)).toEqual(expected));
 
-  it('lose nothing in pieces, and have none that is long', () => {
+  it('split into short segments without losing anything', () => {
     fc.assert(
       fc.property(fc.string({ unit: 'grapheme', maxLength: 400 }), (text) => {
         const made = pieces(text);
@@ -247,13 +247,13 @@ describe('texts', () => {
     );
   });
 
-  it('have no control character left whatever comes in', () => {
+  it('contain no control characters for any input', () => {
     const bad = /[\u0000-\u001f\u007f-\u009f\u202a-\u202e\u2066-\u2069]/;
     fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => !bad.test(shown(text))));
   });
 });
 
-it('names in a table are cut where that leaves them apart', () => {
+it('names in a table stay distinguishable when truncated', () => {
   const long = `/api/v1/${'organisations/'.repeat(8)}`;
   const shownAs = (...names: string[]): Set<string> => {
     const length = nameLengthOf(names.map((name) => ({ name })));
@@ -261,10 +261,10 @@ it('names in a table are cut where that leaves them apart', () => {
   };
   expect(shownAs(`${long}members`, `${long}messages`, long, '/short').size).toBe(4);
   expect(nameLengthOf([{ name: 'x'.repeat(5000) }, { name: 'y' }])).toBeLessThan(100);
-  expect(nameLengthOf([{ name: `${'x'.repeat(5000)}1` }, { name: `${'x'.repeat(5000)}2` }]), 'a bound').toBeLessThan(1000);
+  expect(nameLengthOf([{ name: `${'x'.repeat(5000)}1` }, { name: `${'x'.repeat(5000)}2` }]), 'the length is limited').toBeLessThan(1000);
 });
 
-describe('marks', () => {
+describe('annotations', () => {
   const events: EventRow[] = [
     { atMs: 0, level: 'info', kind: 'join', text: 'node-9 joined' },
     { atMs: 1000, level: 'warning', kind: 'leave', text: 'node-2 leaves' },
@@ -274,7 +274,7 @@ describe('marks', () => {
     { atMs: 6000, level: 'warning', kind: 'threshold', text: 'x', spans: [{ kind: 'threshold', key: 'x', is: 'begin' }] },
   ];
 
-  it('are what notes say of themselves, and not their words', () => {
+  it("come from an event's kind and spans, not from its text", () => {
     expect(marksOf(events).map(({ kind, fromMs, toMs }) => [kind, fromMs, toMs])).toEqual([
       ['leave', 1000, 1000],
       ['fault', 2000, 4000],
@@ -282,7 +282,7 @@ describe('marks', () => {
     ]);
   });
 
-  it('end a broken threshold that is met now, also where the run ended before that was noted', () => {
+  it('end for a threshold that is met again, even if the run ended before the event was recorded', () => {
     const broken = { atMs: 1000, level: 'warning', kind: 'threshold', text: 'x' } as const;
     const rows: EventRow[] = [{ ...broken, spans: [{ kind: 'threshold', key: 'http_reqs count>30', is: 'begin' }] }];
     const lastsTo = (state: 'pass' | 'fail', atMs: number): unknown =>
@@ -290,7 +290,7 @@ describe('marks', () => {
     expect([lastsTo('fail', 9000), lastsTo('pass', 4000), lastsTo('pass', 8000)]).toEqual([null, 1000, 3000]);
   });
 
-  it('are found at a moment, and tell how long they lasted', () => {
+  it('are found by time, and report their duration', () => {
     const marks = marksOf(events);
     const at = (ms: number): string[] => marksAt(marks, ms, 100).map(({ kind }) => kind);
     expect([at(950), at(1200), at(3000), at(4001), at(9000)]).toEqual([['leave'], [], ['fault'], [], ['threshold']]);
@@ -316,7 +316,7 @@ describe('the node table', () => {
     expect(sortNodes(nodes, 'state', false)[0]?.state).toBe('lost');
   });
 
-  it('finds by all words, and sums by label without losing a node', () => {
+  it('searches for all words, and sums by label without losing a node', () => {
     expect(findNodes(nodes, 'lost aws').every(({ state, labels }) => state === 'lost' && labels.vendor === 'aws')).toBe(true);
     const sums = sumsByLabel(nodes, 'vendor');
     expect(sums.reduce((total, { nodes: count }) => total + count, 0)).toBe(nodes.filter(({ role }) => role === 'load').length);
@@ -324,7 +324,7 @@ describe('the node table', () => {
   });
 });
 
-describe('words of the schema', () => {
+describe('schema completion', () => {
   const schema: Schema = {
     properties: {
       name: { type: 'string' },
@@ -350,8 +350,8 @@ describe('words of the schema', () => {
   ])('after %j', (text, expected) => expect(labels(text)).toEqual(expected));
 });
 
-describe('the window of the charts', () => {
-  it('follows, stays where a person went, and follows again at the end', () => {
+describe('the time range of the charts', () => {
+  it('follows the run, stays where the user panned, and follows again at the end', () => {
     const window = new ChartWindow();
     window.extend(0, 600_000);
     window.show(120_000);
@@ -368,7 +368,7 @@ describe('the window of the charts', () => {
   });
 });
 
-it('waits grow to a bound', () => {
+it('reconnect delays grow up to a limit', () => {
   const waits = Array.from({ length: 40 }, (_, attempt) => waitBefore(attempt, 0.5));
   expect(waits[0]).toBe(500);
   expect(waits.every((wait, index) => index === 0 || wait >= (waits[index - 1] as number))).toBe(true);
@@ -396,7 +396,7 @@ it('two runs have the reasons of their verdicts', () => {
   expect(texts).toContainEqual(['reason', '', '-', one.verdict.reasons[0]?.message, '']);
 });
 
-it('two runs: the older one is what the newer is compared with, whichever was chosen first', () => {
+it('two runs: the older one is the baseline, whichever was selected first', () => {
   const stored = (id: string, startedWallMs: number | null) => {
     const summary = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 0);
     return { id, summary: { ...summary, run: { ...summary.run, startedWallMs } } };
@@ -404,10 +404,13 @@ it('two runs: the older one is what the newer is compared with, whichever was ch
   const [older, newer, never] = [stored('z', 1000), stored('b', 2000), stored('a', null)] as const;
   const ids = (pair: ReturnType<typeof olderFirst>): string => pair.map(({ id }) => id).join();
   expect([ids(olderFirst(newer, older)), ids(olderFirst(older, newer))]).toEqual(['z,b', 'z,b']);
-  expect([ids(olderFirst(newer, never)), ids(olderFirst(never, newer))], 'one that never began: by its folder').toEqual(['a,b', 'a,b']);
+  expect([ids(olderFirst(newer, never)), ids(olderFirst(never, newer))], 'a run that never started is ordered by its folder name').toEqual([
+    'a,b',
+    'a,b',
+  ]);
 });
 
-it('two runs: what came from nothing, and a verdict that is another, is marked as worse or better', () => {
+it('two runs: a change from zero and a changed verdict are marked as worse or better', () => {
   const good = createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).report(60, 0);
   const request = { name: 'log in', type: 'http', group: null, count: 10, ratePerS: 1, failed: 0, p50: 1, p95: 1, p99: 1, max: 1 };
   const side = (isBroken: boolean): typeof good => ({

@@ -1,4 +1,5 @@
-// The page of a run: its order, that text stays text, and that charts neither lose an extreme nor bridge a gap.
+// 'Tests the HTML report: the order of its sections, escaping, and that charts neither lose an extreme value nor bridge
+// a gap.
 
 import { describe, expect, it } from 'vitest';
 import { scaleOf, timeAxis, unitAxis } from '../../node/report/page/axis.ts';
@@ -11,8 +12,8 @@ import type { MetricValues } from '../../node/report/summary-types.ts';
 import { downsampleLine, LINE_BUCKETS } from '../../node/report/view/downsample.ts';
 import { analysisOf } from '../support/page-analysis.ts';
 
-describe('the page of a run', () => {
-  it('answers in the order in which a person asks', () => {
+describe('the HTML report', () => {
+  it('has the most important sections first', () => {
     expect(
       reportPage(analysisOf())
         .match(/(?<=<h2>)[^<]+/g)
@@ -53,28 +54,28 @@ describe('the page of a run', () => {
     expect(cells?.slice(0, 8)).toEqual(['region', 'eu', '120 (2 lost)', '900', '3', '7', '20.0 ms / 150 ms', '5 of 99']);
   });
 
-  it('leaves out a section of which the run has nothing', () => {
+  it('omits a section without data', () => {
     expect(reportPage(analysisOf({ metrics: 1 }))).not.toContain('Media quality');
   });
 
-  it('keeps text as text, and refers to nothing outside', () => {
+  it('escapes text and references no external resources', () => {
     const page = reportPage(analysisOf({ text: `"'><em>&` }));
     expect(page).toContain('<h1>&quot;&#39;&gt;&lt;em&gt;&amp;</h1>');
     expect(page).toContain(`content="default-src 'none';`);
     expect(page).not.toMatch(/<em>|"'>|<script|src=|href="[^#]|url\(|@import/);
   });
 
-  it.each([0, 1, 10])('has only real numbers with %i points', (points) => {
+  it.each([0, 1, 10])('contains no invalid numbers with %i points', (points) => {
     expect(reportPage(analysisOf({ points }))).not.toMatch(/NaN|Infinity|undefined|\[object/);
   });
 
-  it('has a gap where no window came', () => {
+  it('has a gap where no window arrived', () => {
     const analysis = analysisOf();
     const view = viewOf({ ...analysis, timeline: { ...analysis.timeline, atMs: [-2000, 0, 1000, 5000] } });
     expect(view.line('', [9, 1, 2, 3]).y).toEqual([null, 1, 2, null, 3]);
   });
 
-  it('says how many rows a table left out', () => {
+  it('states how many rows a table omitted', () => {
     expect(render(table(['a'], new Array(1003).fill(['b'])))).toContain('not shown here: 3.');
   });
 });

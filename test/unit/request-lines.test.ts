@@ -1,4 +1,4 @@
-// The table by request as people read it, at the end of a run and in a comparison, and what lists do when they are cut.
+// Tests the terminal's table of requests, in a summary and in a comparison, and how long lists are truncated.
 
 import { describe, expect, it } from 'vitest';
 import { summarize } from '../../node/report/summary.ts';
@@ -26,7 +26,7 @@ const request = (name: string, changes: Partial<RequestSummary> = {}): RequestSu
 });
 const withRows = (rows: readonly RequestSummary[], leftOut = 0): Summary => ({ ...earlier, requests: { rows, leftOut } });
 
-/** The lines of a section, without its heading; runs of blanks as one. */
+/** Returns the lines of a section without its heading, with repeated spaces collapsed. */
 function section(lines: readonly string[], title: string): string[] {
   const from = lines.findIndex((line) => line.trim().startsWith(title));
   if (from < 0) return [];
@@ -34,7 +34,7 @@ function section(lines: readonly string[], title: string): string[] {
 }
 
 describe('the table by request', () => {
-  it('has groups below the request that several of them made', () => {
+  it('lists groups below a request that several groups made', () => {
     const rows = [request('log in', { failed: 5, p50: null, p95: null, p99: null, max: null }), request('search')];
     const groups = [request('search', { group: 'shop', count: 60 }), request('search', { group: 'visitors', count: 40 })];
     expect(section(renderSummary(withRows([...rows, ...groups]), FORMAT), 'REQUESTS')).toEqual([
@@ -46,20 +46,20 @@ describe('the table by request', () => {
     ]);
   });
 
-  it('takes the share of those that were judged, and says none where nobody judges', () => {
+  it('computes the failure rate from evaluated requests, and omits it if none were evaluated', () => {
     const rows = [request('tried three times', { count: 300, judged: 100, failed: 100 }), request('unknown', { judged: 0 })];
     const lines = section(renderSummary(withRows(rows), FORMAT), 'REQUESTS').slice(1);
     expect(lines.map((line) => line.split(' 10.0 ms')[0])).toEqual(['tried three times http 300 10 100 100 %', 'unknown http 100 10 -']);
   });
 
-  it('adds up what a terminal has no room for, and makes no percentiles of percentiles', () => {
+  it('sums the rows that do not fit, without merging their percentiles', () => {
     const rows = [...Array.from({ length: 50 }, (_, page) => request(`page ${page}`)), request('7 others', { type: '', max: 99 })];
     const lines = section(renderSummary(withRows(rows, 7), FORMAT), 'REQUESTS');
     expect(lines).toHaveLength(21);
     expect(lines.at(-1)).toBe('38 others, in summary.json 3,200 320 0 0 % - - - 99.0 ms');
   });
 
-  it('stands beside that of another run, which may be of a version that had none', () => {
+  it('is compared with that of another run, even of a version without one', () => {
     const first = withRows([request('search'), request('gone')]);
     const second = withRows([request('search', { p95: 30, failed: 1 })]);
     expect(section(renderComparison(first, second, FORMAT), 'REQUESTS')).toEqual([
@@ -71,13 +71,13 @@ describe('the table by request', () => {
     expect(renderComparison(earlier, earlier, FORMAT).join()).not.toContain('REQUESTS');
   });
 
-  it('marks failures where there were none, which no share can tell', () => {
+  it('marks an increase from zero failures, which has no percentage', () => {
     const failed = (count: number): Summary => ({ ...earlier, load: { ...earlier.load, total: { ...earlier.load.total, failed: count } } });
     expect(section(renderComparison(failed(0), failed(7), FORMAT), 'LOAD')).toContain('failed 0 7 worse');
   });
 });
 
-it('a metric of nine groups tells that one of them is in summary.json only', () => {
+it('a metric with nine groups notes that one is only in summary.json', () => {
   const known = sample.categories[0]!.metrics.find(({ metric }) => metric === 'http_req_duration')!;
   const groups = Array.from({ length: 9 }, (_, index) => ({ group: `group ${index}`, values: known.values }));
   const metrics: MetricSummary[] = [{ ...known, groups }];

@@ -26,7 +26,7 @@ const WINDOWS = [
   { node: 'node-1', window: makeWindow({ number: 1, durations: { viewers: [10, 20] }, load: load(['0.0']) }) },
 ];
 
-/** What the coordinator would have written: node-2's claim lost. */
+/** Returns the aggregate and facts that the coordinator would have written. The claim of node-2 lost. */
 function judged() {
   const aggregate = createAggregate({ isWinner: (claimId) => claimId !== '1.0' });
   for (const { node, window } of WINDOWS) absorb(aggregate, node, window);
@@ -43,7 +43,7 @@ function writeRun(path: string, hasFacts: boolean): void {
 }
 
 describe('report', () => {
-  it('makes the same summary from the stored windows as the coordinator made, losing claims left out', async () => {
+  it("rebuilds the coordinator's summary from the stored windows, without losing claims", async () => {
     const path = join(folder, 'whole');
     writeRun(path, true);
     const rebuilt = await rebuildReport(path);
@@ -55,7 +55,7 @@ describe('report', () => {
     expect(rebuilt.ok && rebuilt.value.summary.integrity.discardedWindows).toBe(1);
   });
 
-  it('tells what windows tell when nobody judged, and never calls that a pass', async () => {
+  it('reports from the windows alone if the run has no verdict, and never as a pass', async () => {
     const path = join(folder, 'partial');
     writeRun(path, false);
     const rebuilt = await rebuildReport(path);
@@ -64,7 +64,7 @@ describe('report', () => {
     expect(rebuilt.ok && rebuilt.value.summary.load.total.started).toBe(3);
   });
 
-  it('takes the time with load for the length of a run that nobody judged', async () => {
+  it('uses the time with load as the duration of a run without a verdict', async () => {
     const path = join(folder, 'killed');
     const run = openRunFolder(path);
     for (let number = 1; number <= 22; number++) {
@@ -83,23 +83,23 @@ describe('report', () => {
     expect(await durationOf()).toBe(6600);
   });
 
-  it('has no more planned in all than up to the end of a run that was cut short', () => {
+  it('limits the planned peak to the part of the plan before an early end', () => {
     const facts = sampleFacts({ seconds: 3, end: 'aborted-by-threshold' });
     const groups = [{ group: 'viewers', type: 'http', livesDue: 14, activePeakPlanned: 14 }];
     const plannedCurve = { stepMs: 1000, total: [4, 8, 12, 16, 20, 30, 30] };
     const peakOf = (changes: Partial<SummaryFacts>): number =>
       summarize(createAggregate({ isWinner: () => true }), { ...facts, groups, plannedCurve, ...changes }).load.total.activePeakPlanned;
     expect(peakOf({ endSwarmMs: (facts.t0SwarmMs ?? 0) + 2500 })).toBe(14);
-    expect(peakOf({ endSwarmMs: (facts.t0SwarmMs ?? 0) + 7000 }), 'of the whole plan').toBe(30);
+    expect(peakOf({ endSwarmMs: (facts.t0SwarmMs ?? 0) + 7000 }), 'peak of the whole plan').toBe(30);
   });
 
-  it('refuses a folder without windows, with what to do', async () => {
+  it('rejects a folder without windows', async () => {
     const rebuilt = await rebuildReport(folder);
     expect(rebuilt.ok).toBe(false);
     expect(!rebuilt.ok && rebuilt.problems[0]).toMatchObject({ code: 'QUILT_NO_WINDOWS' });
   });
 
-  it('reads windows up to a record that was cut off', async () => {
+  it('reads windows up to a truncated record', async () => {
     const path = join(folder, 'cut');
     writeRun(path, true);
     const { truncateSync, statSync, mkdirSync } = await import('node:fs');
@@ -121,7 +121,7 @@ describe('compare', () => {
   const second = summarize(slower, { ...facts, plannedCurve: { ...curve, total: total.map((level) => level * 2) } });
   const lines = renderComparison(first, second, { color: false, columns: 100 });
 
-  it('names what changed, by how much, and that plans differ', () => {
+  it('shows what changed, by how much, and that the plans differ', () => {
     expect(lines.some((line) => /p95 +30\.0 ms +900 ms +\+2,900 %/.test(line))).toBe(true);
     expect(lines.some((line) => line.includes('the plans differ'))).toBe(true);
     expect(renderComparison(first, first, { color: false, columns: 100 }).some((line) => line.includes('%') && /[+-]\d/.test(line))).toBe(
@@ -129,14 +129,14 @@ describe('compare', () => {
     );
   });
 
-  it('knows the same load by its curve and groups, not by thresholds or descriptions', () => {
+  it('recognizes the same load by its curve and groups, not by thresholds or descriptions', () => {
     expect(planWarning(first, { ...first, run: { ...first.run, planHash: 'another' } })).toBeNull();
     const [group, ...others] = first.load.groups;
     const groups = [{ ...group!, livesDue: group!.livesDue + 1 }, ...others];
     expect(planWarning(first, { ...first, load: { ...first.load, groups } })).toMatch('the plans differ');
   });
 
-  it('compares errors by the second when one run was stopped early, and says that it was', () => {
+  it('compares errors per second if one run was stopped early, and reports that', () => {
     const of = (durationMs: number, targetTotal: number): Summary => ({
       ...first,
       run: { ...first.run, durationMs },

@@ -1,4 +1,4 @@
-// The result as JUnit XML and Markdown: what CI servers and merge requests show of a run, with foreign text as text.
+// Tests the JUnit XML and Markdown outputs of a run, including the escaping of untrusted text.
 
 import { SaxesParser } from 'saxes';
 import { describe, expect, it } from 'vitest';
@@ -24,7 +24,7 @@ const failed = (changes: Partial<Summary> = {}): Summary => {
   return { ...summary, run: { ...summary.run, scenario: 'a & "b" <c>\u0007' }, thresholds: [crossed], verdict, ...changes };
 };
 
-/** Names of the tests and what failed of them. */
+/** Returns the name and failure message of each test case. */
 function casesIn(xml: string): (readonly [string, string | null])[] {
   const cases: [string, string | null][] = [];
   const parser = new SaxesParser();
@@ -44,14 +44,14 @@ describe('JUnit', () => {
     ]);
   });
 
-  it('fails the run for what no threshold says', () => {
+  it('fails the run for a reason that no threshold covers', () => {
     const reasons = [{ code: 'load-missing', level: 'taint', message: 'no node ran\nhalf of it' }] as const;
     const verdict = { verdict: 'tainted', exit: 'generatorOverloaded', exitCode: 116, reasons } as const;
     expect(casesIn(junitText(failed({ verdict, thresholds: [] })))).toEqual([['run', 'tainted: no node ran\nhalf of it']]);
   });
 });
 
-it('Markdown has the verdict, thresholds and requests, and names are no markup', () => {
+it('Markdown has the verdict and thresholds, with names escaped', () => {
   const text = markdownText(failed());
   expect(text.split('\n')[0]).toBe('### FAIL: a \\& "b" \\<c\\>\ufffd');
   expect(text).toContain('| **not met** | http\\_req\\_duration\\{name:"\\<a\\|b\\>"\\} | p(95)\\<300 | **412 ms** |');

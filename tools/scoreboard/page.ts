@@ -1,4 +1,4 @@
-// What every section of a summary is drawn with: the width, the colours, and the line above it.
+// The layout that all sections of a terminal summary share: width, colors and headings.
 
 import { plural } from '../../node/report/units.ts';
 import { createStyle, type Style } from './style.ts';
@@ -7,22 +7,22 @@ import { spread } from './text.ts';
 export interface PageFormat {
   readonly color: boolean;
   readonly columns: number;
-  /** No terminal: no line is cut, however long. */
+  /** The output is not a terminal, so lines are never truncated. */
   readonly isEndless?: boolean;
 }
 
 export interface Page {
-  /** Of headings and wrapped sentences. */
+  /** Width of headings and wrapped text. */
   readonly width: number;
-  /** Where lines are cut: the terminal's edge. A log and a file have none. */
+  /** Column at which lines are truncated. It is infinite for logs and files. */
   readonly edge: number;
   readonly style: Style;
 }
 
-/** Narrower pages would cut figures; the terminal may wrap them instead. */
+/** A narrower page would truncate numbers, so the terminal is left to wrap the lines instead. */
 const COLUMNS_MIN = 64;
 
-/** Readable text has lines no longer than `columnsMax`, however wide the terminal is. */
+/** Limits the width to `columnsMax` on wide terminals, to keep the text readable. */
 export function createPage({ color, columns, isEndless }: PageFormat, columnsMax: number): Page {
   const width = Math.max(COLUMNS_MIN, Math.min(columns, columnsMax));
   return { width, edge: isEndless ? Number.POSITIVE_INFINITY : width, style: createStyle(color) };
@@ -31,7 +31,7 @@ export function createPage({ color, columns, isEndless }: PageFormat, columnsMax
 export const heading = (title: string, note: string, { width, style }: Page): string =>
   spread(`  ${style.bold(title)}`, `${style.dim(note)}  `, width).trimEnd();
 
-/** The line that counts what a list leaves out; none if it leaves out nothing. */
+/** Returns the line that counts the items omitted from a list, or nothing if there are none. */
 export const more = (count: number, what: string, { style }: Page): string[] =>
   count <= 0 ? [] : [style.dim(`    … ${plural(count, `more ${what}`)} in summary.json`)];
 

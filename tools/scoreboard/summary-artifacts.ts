@@ -1,4 +1,4 @@
-// The artifact store in a summary: its size, and what is missing from it by node.
+// The artifacts section of a summary: the size of the store, and the files that are missing from each node.
 
 import { clean } from '../../node/base/clean-text.ts';
 import type { ArtifactsSummary, Summary } from '../../node/report/summary-types.ts';

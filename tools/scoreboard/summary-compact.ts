@@ -16,12 +16,12 @@ import { labeled, totalLines } from './summary-totals.ts';
 import { headline, mainReasonLines, reasonLines, reportPath } from './summary-verdict.ts';
 
 const COLUMNS_MAX = 100;
-/** The table by request gets the lines that the other sections leave of these. */
+/** Target height of the summary. The table of requests gets the lines that the other sections leave. */
 const LINES_GOAL = 60;
 const LINES_GOAL_ONE_GROUP = 30;
 const THRESHOLDS_SHOWN = 10;
 const PROGRAM_METRICS_SHOWN = 6;
-/** Categories whose metrics the user's own program defines, so that no other section can stand in for them. */
+/** Categories whose metrics the user's own program defines, and that no other section covers. */
 const PROGRAM_CATEGORIES: readonly string[] = ['exec', 'other'];
 
 export interface CompactFormat extends PageFormat {
@@ -61,7 +61,7 @@ function otherReasons(summary: Summary): Reason[] {
   return summary.verdict.reasons.filter(({ message }) => !text.includes(message));
 }
 
-/** Notes do not affect the verdict, so they stand above it and cannot push it off the screen. */
+/** Notes do not affect the verdict, so they are printed above it and cannot push it off the screen. */
 function noteLines(summary: Summary, page: Page): string[] {
   const notes = otherReasons(summary).filter(({ level }) => level === 'note');
   return notes.length === 0 ? [] : [heading('NOTES', '', page), ...notes.flatMap((note) => reasonLines(note, page))];

@@ -1,5 +1,5 @@
-// Faults and hosts in words, once for the terminal, Markdown and the console's page: the cells of the tables, and what is
-// told below them of each fault. Names come from users and hosts: whoever draws them cleans or escapes them.
+// Formats fault injections and monitored hosts for all outputs: the table cells, and the details below each fault.
+// Names come from users and hosts, so renderers must clean or escape them.
 
 import type { Summary } from '../summary-types.ts';
 import { firstFew, formatClock, formatCount, formatDuration, formatMs, formatValue, plural } from '../units.ts';
@@ -16,7 +16,7 @@ export function listOf(names: readonly string[], count = names.length): string {
 
 export const playName = ({ name, round }: Pick<PlaySummary, 'name' | 'round'>): string => (round === null ? name : `${name} #${round}`);
 
-/** Windows know no finer. */
+/** Windows have a resolution of one second. */
 const seconds = (ms: number): string => (ms < 1000 ? '<1 s' : formatDuration(ms));
 const share = (part: number, all: number): string => (all === 0 ? '' : `${formatCount(part)} of ${formatCount(all)}`);
 
@@ -70,7 +70,7 @@ function whoText({ groups, regions, meetings }: Impact, side: keyof Felt): strin
   ];
   const count = side === 'felt' ? meetings.feltCount : meetings.sparedCount;
   const all = meetings.feltCount + meetings.sparedCount;
-  // Of meetings only failures are known: without any, none can be said to be better off than another.
+  // Only failures are recorded by meeting. Without any failure, no meeting can be called unaffected.
   if (meetings.feltCount > 0 && count > 0)
     parts.push(`${formatCount(count)} of ${plural(all, 'meeting')}${count < all ? ` (${listOf(meetings[side], count)})` : ''}`);
   return parts.length === 0 ? [] : [parts.join(' · ')];
@@ -102,7 +102,7 @@ function impactDetails(impact: Impact): Detail[] {
   ];
 }
 
-/** What was broken, and where. */
+/** Describes the fault and the hosts on which it was injected. */
 export function playText({ text, hosts, isByHand }: PlaySummary): string {
   const names = hosts.filter(({ state }) => state !== 'refused').map(({ name }) => name);
   return `${text}${names.length === 0 ? '' : `, on ${listOf(names)}`}${isByHand ? ', started manually' : ''}`;
@@ -129,7 +129,7 @@ export function searchText({ name, survived, broke }: SearchFinding): string {
   return `${name}: the service recovered from ${told(survived)}, ${broke === null ? 'and no limit was found' : `but not from ${told(broke)}`}`;
 }
 
-/** All that is still broken, with the commands that heal it. */
+/** Returns the faults that are still active, with the commands that heal them. */
 export const stuckOf = ({ faults }: Pick<Summary, 'faults'>): { readonly text: string; readonly commands: readonly string[] }[] =>
   (faults?.plays ?? []).flatMap((play) =>
     play.hosts
@@ -151,7 +151,7 @@ const COUNTED: Readonly<Record<string, string>> = {
   process_restarts: 'restart',
 };
 
-/** The host, and then each of its processes and logs. */
+/** Returns one row for the host, followed by one for each of its processes and logs. */
 export function hostRows({ host, isLost, seconds: heard, figures }: HostSummary): string[][] {
   return [...new Set(figures.map(({ service }) => service))].flatMap((service) => {
     const own = figures.filter((figure) => figure.service === service);

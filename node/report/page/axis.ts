@@ -1,4 +1,4 @@
-// Where values lie on an axis, and which round ones are written at it: few enough to stand side by side on a phone.
+// Maps values to positions on a chart axis and chooses round tick values, few enough to fit on a phone.
 
 import type { MetricUnit } from '../stats-types.ts';
 import { formatClock, formatTiny, formatValue } from '../units.ts';
@@ -6,17 +6,17 @@ import { formatClock, formatTiny, formatValue } from '../units.ts';
 export interface Axis {
   readonly format: (value: number) => string;
   readonly label?: string;
-  /** What is left out follows from the data. */
+  /** Limits and ticks that are omitted are derived from the data. */
   readonly min?: number;
   readonly max?: number;
   readonly ticks?: readonly number[];
-  /** Logarithmic where a few high values would press all others flat. */
+  /** Allows a logarithmic scale if a few high values would flatten all others. */
   readonly mayBeLogarithmic?: boolean;
 }
 
 export interface Scale {
   readonly label: string | undefined;
-  /** From 0 to 1 for values on the axis. */
+  /** Returns the position from 0 to 1 for a value within the axis range. */
   readonly shareOf: (value: number) => number;
   readonly ticks: readonly { readonly share: number; readonly text: string }[];
 }
@@ -24,7 +24,7 @@ export interface Scale {
 const STEPS_MAX = 5;
 const CLOCK_STEPS_S = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800];
 const HOUR_S = 3600;
-/** Of the greatest value to the median: beyond it half of the values lie within a few pixels. */
+/** Maximum ratio of the largest value to the median. Above it, half of the values would lie within a few pixels. */
 const LINEAR_RATIO_MAX = 20;
 
 function multiples(step: number, min: number, max: number): number[] {
@@ -38,7 +38,7 @@ function roundStep(span: number): number {
   return power * ([1, 2, 5].find((factor) => factor * power * STEPS_MAX >= span) ?? 10);
 }
 
-/** Milliseconds from T0. */
+/** Creates an axis of milliseconds since T0. */
 export function timeAxis(toMs: number): Axis {
   const max = Math.max(1000, toMs);
   const leastS = max / 1000 / STEPS_MAX;
@@ -46,12 +46,12 @@ export function timeAxis(toMs: number): Axis {
   return { format: formatClock, min: 0, max, ticks: multiples(stepS * 1000, 0, max) };
 }
 
-/** Ticks are round, so zeros at the end of a fraction say nothing. */
+/** Ticks are round numbers, so trailing zeros are removed. */
 export const unitAxis = (unit: MetricUnit): Axis => ({
   format: (value) => formatTiny(value, unit) ?? formatValue(value, unit).replace(/\.0+\b|(?<=\.\d*[1-9])0+\b/, ''),
 });
 
-/** Whole powers of ten, with zero on the floor. Null = a linear axis shows these values well. */
+/** Creates a scale of whole powers of ten, with zero at the bottom. Returns null if a linear scale suits the values. */
 function logScale({ label, format }: Axis, values: readonly number[]): Scale | null {
   const sorted = Float64Array.from(values.filter((value) => value > 0)).sort();
   const greatest = sorted.at(-1) ?? 1;
@@ -63,7 +63,7 @@ function logScale({ label, format }: Axis, values: readonly number[]): Scale | n
   return { label: label ? `${label}, logarithmic` : 'logarithmic', shareOf, ticks };
 }
 
-/** The axis with room for these values. */
+/** Creates a scale that covers the given values. */
 export function scaleOf(axis: Axis, values: readonly (number | null)[]): Scale {
   const known = values.filter((value): value is number => Number.isFinite(value));
   const logarithmic = axis.mayBeLogarithmic ? logScale(axis, known) : null;

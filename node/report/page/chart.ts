@@ -1,5 +1,5 @@
-// Lines, points and their intervals over any x axis. What was not measured is not drawn: a null breaks its line, and a
-// value between two gaps is a dot. Long lines are thinned, so the size of a chart does not grow with its data.
+// Draws lines, points and intervals over any x axis. A null value breaks its line, and a value between two gaps is
+// drawn as a dot. Long lines are downsampled, so the size of a chart does not grow with its data.
 
 import { type ChartPoint, downsampleLine } from '../view/downsample.ts';
 import { type Axis, type Scale, scaleOf } from './axis.ts';
@@ -9,16 +9,16 @@ import { type Html, html } from './html.ts';
 export type Column = readonly (number | null)[];
 
 export interface Line {
-  /** Empty = not in the legend. */
+  /** A line with an empty name is left out of the legend. */
   readonly name: string;
-  /** Rising. */
+  /** In ascending order. */
   readonly x: readonly number[];
   readonly y: Column;
-  /** An interval: an area around a line, whiskers on points. */
+  /** With `high`, an interval that is drawn as an area around a line or as whiskers on points. */
   readonly low?: Column;
   readonly high?: Column;
   readonly style?: 'line' | 'dashed' | 'points';
-  /** Else by its place among the lines. */
+  /** Defaults to the index of the line. */
   readonly color?: number;
 }
 
@@ -28,7 +28,7 @@ export interface ChartInit extends Backdrop {
   /** Includes 0 unless it has a `min`. */
   readonly y: Axis;
   readonly lines: readonly Line[];
-  /** Limits on the y axis. */
+  /** Horizontal lines that mark limits. */
   readonly levels?: readonly Mark[];
 }
 

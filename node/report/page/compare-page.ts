@@ -1,5 +1,5 @@
-// Runs beside the first as one page: what each came to, the runs laid over each other, and every figure with its
-// interval. What was found is decided by compare-runs.ts and compare-judge.ts.
+// Renders a comparison of runs as an HTML page: the verdict of each run, overlaid charts, and every statistic with its
+// confidence interval. The results come from compare-runs.ts and compare-judge.ts.
 
 import { type BudgetVerdict, budgetSentence } from '../compare-judge.ts';
 import { type ComparedRun, type Comparison, type Difference, isLeading } from '../compare-runs.ts';
@@ -12,19 +12,19 @@ import { page } from './frame.ts';
 import type { Content } from './html.ts';
 import { banner, grid, list, modelTable, note, type Tone, table, titled } from './parts.ts';
 
-/** A run, held against the first. */
+/** A run with the result of comparing it with the first run. */
 export interface JudgedRun extends ComparedRun {
   readonly comparison: Comparison;
   readonly budget: BudgetVerdict | null;
-  /** Why the two had not the same load; null = they had. */
+  /** Explains how the loads of the two runs differed; null if they were the same. */
   readonly warning: string | null;
 }
 
 const CHARTS_MAX = 11;
 const METHOD = [
-  'All intervals together hold with 95 % (Bonferroni). Each run is cut into 24 blocks of time; blocks are paired, so that ramps cancel, and the error is told by the slow waves of what is left (block jackknife: Künsch 1989; cosine estimator: Lazarus, Lewis, Stock and Watson 2018). Where they show a target that wanders slowly, the interval is wider.',
-  'Worse, better, changed: the interval does not hold zero, and the change is at least 2 %. Same: the whole interval lies within 5 %. A millisecond, and a tenth of a point of a share, are no change.',
-  'A difference is one between these runs. Whether the build made it, or another machine or hour, only more runs can tell.',
+  'The confidence intervals hold simultaneously at the 95 % level (Bonferroni correction). Each run is split into 24 time blocks, and the blocks of both runs are paired so that ramps cancel out. The standard error is estimated from the low-frequency components of the residuals (block jackknife: Künsch 1989; cosine estimator: Lazarus, Lewis, Stock and Watson 2018). The interval is wider if the target drifts slowly.',
+  'Worse, better or changed: the interval excludes zero and the change is at least 2 %. Same: the whole interval lies within 5 %. Changes below 1 ms, or below 0.1 percentage points of a rate, are ignored.',
+  'The results apply only to these runs. More runs are needed to determine whether the build caused a difference, or the machine or time of day.',
 ];
 
 function toneOf({ budget, comparison: { differences, notes } }: JudgedRun): Tone {
@@ -44,7 +44,7 @@ function outcome(run: JudgedRun): Content {
 function overlays(runs: readonly ComparedRun[], differences: readonly Difference[]): Content {
   const x = timeAxis(Math.max(1000, ...runs.map(({ summary }) => summary.run.durationMs)));
   const line = (index: number, stepMs: number, values: readonly (number | null)[]) => {
-    // Blocks shorter than a window are empty by turns, which is no hole.
+    // Blocks shorter than a window are periodically empty, which is not a gap in the data.
     const drawn = [...values.entries()].filter(([, value]) => value !== null || stepMs >= 1000);
     const style = index === 0 ? ('dashed' as const) : ('line' as const);
     return { name: runs[index]!.label, style, x: drawn.map(([at]) => (at + 0.5) * stepMs), y: drawn.map(([, value]) => value) };
@@ -87,7 +87,7 @@ export function comparePage(first: ComparedRun, others: readonly JudgedRun[]): s
     title: `${runs.at(-1)!.summary.run.scenario} compared`,
     subtitle: `against ${first.label}`,
     sections: [
-      { title: 'Verdict', body: [others.map(outcome), table(['run', 'scenario', 'id', 'its own verdict', '>length'], rows)] },
+      { title: 'Verdict', body: [others.map(outcome), table(['run', 'scenario', 'id', 'run verdict', '>length'], rows)] },
       { title: 'Budgets', body: each(({ budget }) => modelTable(budgetTable(budget?.results ?? []), 12)) },
       { title: 'Requests', body: each((run) => differencesOf(run, 'request')) },
       { title: 'Over time', body: overlays(runs, differences) },

@@ -1,5 +1,5 @@
-// What all charts have: title, axes, bands, marks and legend. The drawing is an SVG that stretches to any box, while
-// the words around it are HTML: so they keep their size from a phone to paper, without a script.
+// Draws the frame of a chart: title, axes, bands, annotations and legend. The plot is an SVG that stretches to any
+// size. The labels are HTML, so they keep their font size on a phone and on paper without a script.
 
 import type { Scale } from './axis.ts';
 import { type Content, type Html, html } from './html.ts';
@@ -30,9 +30,9 @@ interface FigureInit extends Backdrop {
   readonly legend: Content;
 }
 
-/** Width and height of a drawing in its own units, which are whole numbers. */
+/** Width and height of the SVG view box. Coordinates are integers. */
 export const SIDE = 2000;
-/** More would hide the lines: then none is drawn, and the legend says so. */
+/** More annotations would hide the lines. Above this limit none is drawn, and the legend shows their number. */
 const MARKS_MAX = 40;
 const BAND_WIDTH_MIN = 4;
 const NAMED_MAX = 3;
@@ -50,7 +50,10 @@ function namesOf(all: readonly { readonly text: string }[]): string {
   return texts.length > NAMED_MAX ? `${texts[0]} and ${texts.length - 1} more` : texts.join(', ');
 }
 
-/** Bands that touch are one, which bounds their number. Many would dye the whole chart: they are a strip at its top. */
+/**
+ * Merges adjacent bands, which limits their number. If there are many, they are drawn as a strip at the top so that
+ * they do not tint the whole chart.
+ */
 function bandsPath(bands: readonly Band[], x: Scale): string {
   const spans: { left: number; right: number }[] = [];
   for (const { from, to } of bands.toSorted((one, other) => one.from - other.from)) {

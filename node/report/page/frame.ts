@@ -1,5 +1,5 @@
-// A whole page as one file: head, contents and sections. It has no script, and its policy forbids scripts and every
-// fetch, so it reads the same in a mail, in a build's artifacts and in ten years.
+// Renders a self-contained HTML page with a header, a table of contents and sections. Its Content Security Policy
+// forbids scripts and all network requests, so it looks the same wherever and whenever it is opened.
 
 import { type Content, html, render } from './html.ts';
 import { STYLE } from './style.ts';
@@ -14,11 +14,11 @@ export interface PageInit {
   /** What was tested, shown below the title. */
   readonly target?: string | undefined;
   readonly subtitle?: Content;
-  /** Those with an empty body are left out. */
+  /** Sections with an empty body are left out. */
   readonly sections: readonly Section[];
 }
 
-/** Fewer are seen at a glance, and need no contents. */
+/** A page with fewer sections has no table of contents. */
 const LISTED_SECTIONS_MIN = 5;
 
 const anchorOf = (title: string): string => title.toLowerCase().replace(/[^a-z0-9]+/g, '-');

@@ -1,5 +1,5 @@
-// Latencies by band over time, which shows what percentiles hide: two kinds of answers, or a few very slow ones. Counts
-// of neighbouring points are added, and shades are logarithmic, so that a single sample is still seen.
+// Draws a heat map of latency over time. It reveals what percentiles hide, such as a bimodal distribution or a few very
+// slow responses. Adjacent time steps are summed, and the shading is logarithmic so that a single sample stays visible.
 
 import type { HeatColumns } from '../timeline-report.ts';
 import { plural } from '../units.ts';
@@ -8,7 +8,7 @@ import { across, down, figure, legendKey } from './figure.ts';
 import { type Html, html } from './html.ts';
 import type { RunView } from './run-view.ts';
 
-/** With all 24 bands filled, 70 kB. */
+/** With all 24 bands filled, the map takes 70 kB. */
 const COLUMNS_MAX = 120;
 const SHADES = 8;
 const TICKS_MAX = 6;
@@ -34,7 +34,7 @@ function cellsOf({ timeline: { atMs, stepMs }, endMs }: RunView, groups: readonl
   });
 }
 
-/** Of all groups together. */
+/** Draws the heat map of a metric over all groups. */
 export function heatMap(view: RunView, metric: string): Html | null {
   const groups = view.heat.filter((columns) => columns.metric === metric);
   const cells = cellsOf(view, groups);
@@ -52,5 +52,5 @@ export function heatMap(view: RunView, metric: string): Html | null {
   };
   const byShade = Map.groupBy(cells, ({ count }) => Math.ceil((Math.log1p(count) / Math.log1p(most)) * SHADES));
   const drawing = [...byShade].map(([shade, all]) => html`<path class="heat" opacity="${shade / SHADES}" d="${all.map(box)}"/>`);
-  return figure({ title: 'Heat map', x, y, drawing, legend: legendKey('heat', `up to ${plural(most, 'sample')} a cell, logarithmic`) });
+  return figure({ title: 'Heat map', x, y, drawing, legend: legendKey('heat', `up to ${plural(most, 'sample')} per cell, logarithmic`) });
 }

@@ -1,14 +1,14 @@
-// Markup in which text stays text: whatever is put into the `html` template is escaped, unless that template made it.
-// This holds between tags and within quoted attributes. Addresses and styles are never made of users' text.
+// The `html` template tag, which escapes every interpolated value that it did not produce itself. The escaping is safe
+// between tags and in quoted attributes. URLs and styles must never be built from user input.
 
-/** A symbol, so that nothing that was read from a file can pass for markup. */
+/** A symbol key ensures that data read from a file cannot be mistaken for markup. */
 const MARKUP = Symbol('markup');
 
 export interface Html {
   readonly [MARKUP]: string;
 }
 
-/** Null, undefined and false are nothing, for parts that are there on a condition. */
+/** Null, undefined and false render as nothing, which allows conditional content. */
 export type Content = Html | string | number | null | undefined | false | readonly Content[];
 
 const ENTITIES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;', "'": '&#39;' };

@@ -1,5 +1,5 @@
-// What pages are made of, beside charts. A part with nothing in it is nothing, so that a section without content goes
-// away by itself; one with too much says what it left out.
+// The building blocks of HTML pages, other than charts. A component without content renders as nothing, so empty
+// sections disappear. A component that truncates its content states how much it omitted.
 
 import { formatCount } from '../units.ts';
 import { isNumeric, type Table, type TableColumn, type WebCell, webTable } from '../view/table.ts';
@@ -9,7 +9,7 @@ export type Tone = 'good' | 'warn' | 'bad' | 'calm';
 export type Fact = readonly [label: string, value: Content];
 type Rows = readonly (readonly Content[])[];
 
-/** Room for a row a node, at about 300 kB. */
+/** Allows one row for each node of a large swarm, at about 300 kB. */
 const ROWS_MAX = 1000;
 
 const isSomething = (content: Content): boolean => render(content) !== '';
@@ -27,7 +27,7 @@ export const fold = (label: Content, body: Content): Content =>
   isSomething(body) && html`<details><summary>${label}</summary>${body}</details>`;
 
 export const leftOut = (count: number, what: string): Content =>
-  count > 0 && note(`${what} that are not shown here: ${formatCount(count)}. The JSON has them.`);
+  count > 0 && note(`${what} that are not shown here: ${formatCount(count)}. They are included in the JSON output.`);
 
 export const list = (items: readonly Content[]): Content =>
   items.length > 0 &&
@@ -41,7 +41,7 @@ function terms(look: string, all: readonly Fact[]): Content {
 export const facts = (all: readonly Fact[]): Content => terms('facts', all);
 export const tiles = (all: readonly Fact[], look?: 'key'): Content => terms(look === undefined ? 'tiles' : `tiles ${look}`, all);
 
-/** A head that begins with `>` stands over numbers. */
+/** A header that begins with `>` marks a numeric, right-aligned column. */
 export function table(heads: readonly string[], rows: Rows): Content {
   if (rows.length === 0) return null;
   const looks = heads.map((head) => head.startsWith('>') && html` class="n"`);
@@ -53,7 +53,7 @@ export function table(heads: readonly string[], rows: Rows): Content {
   ];
 }
 
-/** The first rows, and the others folded below them unless they are few. */
+/** Shows the first rows and collapses the others, unless only a few remain. */
 export function longTable(heads: readonly string[], rows: Rows, openCount = 12): Content {
   if (rows.length <= openCount * 1.5) return table(heads, rows);
   return [
@@ -62,7 +62,7 @@ export function longTable(heads: readonly string[], rows: Rows, openCount = 12):
   ];
 }
 
-/** Sentences in a table, which a narrow screen must not squeeze to a word a line. */
+/** Gives a sentence in a table a minimum width, so that a narrow screen does not wrap it after every word. */
 export const prose = (text: Content): Html => html`<span class="prose">${text}</span>`;
 
 function modelCell({ text, note, tone }: WebCell, column: TableColumn | undefined): Content {

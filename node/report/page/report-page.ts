@@ -1,5 +1,6 @@
-// The report of a run as one HTML file: a pure function of its analysis, with sections in the order in which a person
-// asks. A section of which the run has nothing (media, meetings, faults, cost) is left out.
+// Renders the report of a run as one HTML file. The page is a pure function of the run's analysis, with the most
+// important sections first. Sections that do not apply to the run, such as media, meetings, faults or cost, are left
+// out.
 
 import type { Analysis } from '../analysis/types.ts';
 import { targetsText } from '../target-addresses.ts';
@@ -38,7 +39,7 @@ function timelineSection({ summary, markers }: Analysis): Content {
 }
 
 function reproductionSection({ summary: { run, artifacts }, reproduction: { command, seed, bundleHash }, timeline }: Analysis): Content {
-  const kept = (text: string | null): Content => (text === null ? 'not kept with this copy of the run' : code(text));
+  const kept = (text: string | null): Content => (text === null ? 'not stored with this copy of the run' : code(text));
   return [
     command !== null && html`<pre>${command}</pre>`,
     facts([
@@ -50,8 +51,8 @@ function reproductionSection({ summary: { run, artifacts }, reproduction: { comm
       ['Artifact store', artifacts !== undefined && code(artifacts.store)],
     ]),
     note(
-      `Times count from the start of the load, in steps of ${formatDuration(timeline.stepMs)}. Percentiles come from merged histograms. ` +
-        'Long lines keep the lowest and highest value of each column (min/max downsampling). A line breaks where nothing was measured.',
+      `Times are relative to the start of the load, in steps of ${formatDuration(timeline.stepMs)}. Percentiles come from merged histograms. ` +
+        'Long series keep the lowest and highest value of each column (min/max downsampling). A gap in a line means that nothing was measured.',
     ),
   ];
 }

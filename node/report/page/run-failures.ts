@@ -1,5 +1,5 @@
-// Who had errors, when and why: by cause, endpoint type, region and node, and meeting by meeting, there with poor media.
-// The target's errors and the generator's own are never added up.
+// The report sections on failures and meetings: errors by cause, endpoint type, region and node, and errors and poor
+// media by meeting. Errors of the target and of the load generator are never added together.
 
 import type { FailureRow, MeetingRow, PoorMedia } from '../analysis/types.ts';
 import { listOf } from '../impact/words.ts';
@@ -17,7 +17,8 @@ function breakdown(what: string, all: readonly FailureRow[]): Content {
 
 export function failuresSection(view: RunView): Content {
   const { errors, run } = view.summary;
-  if (errors.targetTotal + errors.generatorTotal === 0) return run.durationMs > 0 && note('No errors of the target or of the generator.');
+  if (errors.targetTotal + errors.generatorTotal === 0)
+    return run.durationMs > 0 && note('No errors from the target or the load generator.');
   const { byCause, byType, byRegion, byNode } = view.failures;
   const causes = Map.groupBy(view.timeline.causes ?? [], ({ side, cause }) => (side === 'target' ? cause : `${cause} (generator)`));
   const lines = [...causes].map(([name, columns]) => view.line(name, sumOf(columns.map(({ perS }) => perS))));
@@ -37,7 +38,7 @@ function errorsPart({ groups, nodes, troubles }: MeetingRow): Content {
       ['Groups with errors', listOf(groups)],
       ['On nodes', listOf(nodes)],
     ]),
-    table(['when', 'causes in these groups at that time, in any meeting'], rows),
+    table(['when', 'error causes in these groups at that time (all meetings)'], rows),
   ];
 }
 
@@ -67,8 +68,10 @@ export function meetingsSection({ meetings: { held, troubled, poor = 0, worst } 
   const withPoor = poor > 0 && `, ${formatCount(poor)} with poor media`;
   return [
     html`<p>${plural(held, 'meeting')} held, ${troubled === 0 ? 'none' : formatCount(troubled)} with errors${withPoor}.</p>`,
-    titled('The worst', worst.map(meetingFold)),
+    titled('Worst meetings', worst.map(meetingFold)),
     poor > 0 &&
-      note(`Poor: somebody received sound with a MOS below ${POOR_BELOW.audio}, or video with a score below ${POOR_BELOW.video}.`),
+      note(
+        `Media is poor if a participant received audio with a MOS below ${POOR_BELOW.audio}, or video with a score below ${POOR_BELOW.video}.`,
+      ),
   ];
 }

@@ -1,6 +1,6 @@
-// Latency in a run's page. The main metric of each endpoint type is shown as percentiles over time, as a heat map and
-// as its whole spectrum, on HdrHistogram's axis, where each further nine takes the same room. All other metrics
-// follow as tables.
+// The latency section of the report. The main metric of each endpoint type is shown as percentiles over time, as a heat
+// map and as a percentile spectrum. The spectrum uses HdrHistogram's axis, on which each additional nine has the same
+// width. All other metrics follow as tables.
 
 import { isMedia } from '../analysis/quality.ts';
 import type { MetricSummary } from '../summary-types.ts';
@@ -14,12 +14,12 @@ import { metricsContent } from './run-metrics.ts';
 import { gallery, type RunView, timeChart } from './run-view.ts';
 
 const OPEN_MAX = 1;
-/** Each takes up to 150 kB. */
+/** The charts of one metric take up to 150 kB. */
 const DETAILED_MAX = 12;
 
 const samplesOf = ({ values }: MetricSummary): number => (values.kind === 'trend' ? values.count : 0);
 
-/** Those that have a heat map, the most frequent first. */
+/** Returns the latency metrics that have a heat map, sorted by sample count in descending order. */
 export const mainLatencies = ({ metrics, heat }: RunView): MetricSummary[] =>
   metrics.filter((one) => heat.some(({ metric }) => metric === one.metric)).sort((left, right) => samplesOf(right) - samplesOf(left));
 
@@ -29,14 +29,14 @@ function spectrumChart(view: RunView, { metric, unit }: MetricSummary): Content 
   if (whole === undefined) return null;
   const lines = spectra.slice(0, COLORS).map(({ group, count, percentiles, values }) => ({
     name: group === ALL_GROUPS ? 'all groups' : group,
-    // Of n samples the greatest stands at 1 - 1/n: they say nothing of rarer ones.
+    // The largest of n samples is placed at the quantile 1 - 1/n, because the samples cannot resolve higher ones.
     x: percentiles.map((percentile) => Math.log10(Math.min(count, 100 / (100 - percentile)))),
     y: values,
   }));
   const max = Math.max(1, Math.ceil(Math.log10(whole.count)));
   const ticks = Array.from({ length: max + 1 }, (_, nines) => nines).filter((nines) => nines % Math.ceil(max / 4) === 0);
   const format = (nines: number): string => (nines === 0 ? 'min' : `p${(100 - 100 / 10 ** nines).toFixed(Math.max(0, nines - 2))}`);
-  const y = { ...unitAxis(unit), label: spectra.length > COLORS ? `the ${COLORS} of ${spectra.length} with most samples` : '' };
+  const y = { ...unitAxis(unit), label: spectra.length > COLORS ? `the ${COLORS} of ${spectra.length} groups with the most samples` : '' };
   return chart({ title: 'Percentile spectrum', x: { min: 0, max, ticks, format }, y, lines });
 }
 
@@ -69,7 +69,7 @@ export function latencySection(view: RunView): Content {
     metricsContent(main),
     main.slice(0, DETAILED_MAX).map((one, index) => (index < OPEN_MAX ? titled : fold)(`${one.metric} in detail`, inDetail(view, one))),
     leftOut(main.length - DETAILED_MAX, 'Heat maps'),
-    fold('Every latency over time, by group', byGroup),
-    fold('Every metric of the run', all),
+    fold('All latencies over time, by group', byGroup),
+    fold('All metrics', all),
   ];
 }

@@ -1,5 +1,5 @@
-// The machines on both sides: whether the generator was fit to measure, what scouts and metric sources saw of the
-// target's hosts on the same time axis, and what it cost.
+// The report sections on machines: the health of the load generator, the target's host metrics from scouts and metric
+// sources, and the cost.
 
 import type { OutsideSeries, SourceReading } from '../analysis/types.ts';
 import { HOST_METRICS } from '../host-metrics.ts';
@@ -13,7 +13,7 @@ import { fold, grid, leftOut, longTable, modelTable, note, tiles, titled } from 
 import { missingList } from './run-outcome.ts';
 import { during, gallery, isOutside, type RunView, timeChart } from './run-view.ts';
 
-/** Over all sources, shared evenly: each has up to 80 kB. */
+/** The total is divided evenly among the sources. Each chart takes up to 80 kB. */
 const SOURCE_CHARTS_MAX = 48;
 const NODE_CHARTS_MAX = 12;
 
@@ -43,12 +43,12 @@ export function generatorSection(view: RunView): Content {
   const charts = view.generator.map(({ name, unit, values }) => timeChart(view, name, unit, [view.line('worst load node', values)]));
   return [
     note(
-      `A window is one second of one node. It is tainted when that node was too busy to measure well. Tainted here: ` +
+      `A window holds one second of measurements from one node. It is tainted if the node was too busy to measure accurately. Tainted in this run: ` +
         `${plural(integrity.windowsTainted, 'window')}, ${formatPercent(integrity.taintedShare)} of those with load.`,
     ),
     grid(charts),
-    machines !== undefined && fold('Node by node', readingCharts(view, machines, NODE_CHARTS_MAX)),
-    titled('Tainted stretches', longTable(['when', 'nodes', 'why', '>windows'], stretches, 6)),
+    machines !== undefined && fold('By node', readingCharts(view, machines, NODE_CHARTS_MAX)),
+    titled('Tainted periods', longTable(['when', 'nodes', 'reason', '>windows'], stretches, 6)),
     titled('Nodes', modelTable(nodeTable(nodes.toSorted(byImportance)), 12)),
   ];
 }
@@ -56,10 +56,10 @@ export function generatorSection(view: RunView): Content {
 function scoutCharts(view: RunView): Content {
   const columns = view.timeline.hosts ?? [];
   const ordered = HOST_METRICS.flatMap(({ name }) => columns.filter(({ metric }) => metric === name));
-  // Series of exporters have nothing in common, so each gets a chart.
+  // The series of an exporter are unrelated to each other, so each gets its own chart.
   const byTitle = Map.groupBy(
     ordered,
-    ({ metric, service, kind }) => `${metric.startsWith('host_exporter') ? service : metric}${kind === 'counter' ? ' a second' : ''}`,
+    ({ metric, service, kind }) => `${metric.startsWith('host_exporter') ? service : metric}${kind === 'counter' ? ' per second' : ''}`,
   );
   const stirred = [...byTitle].filter(([, all]) => all.some(({ values }) => values.some(Boolean)));
   return gallery(stirred, ([title, all]) => {
@@ -72,7 +72,7 @@ export function hostsSection(view: RunView): Content {
   const outside = view.sources.filter(isOutside);
   const chartsMax = Math.ceil(SOURCE_CHARTS_MAX / Math.max(2, outside.length));
   return [
-    titled('Seen by scouts', [modelTable(hostTable(view.summary.hosts ?? []), 12), scoutCharts(view)]),
+    titled('Measured by scouts', [modelTable(hostTable(view.summary.hosts ?? []), 12), scoutCharts(view)]),
     outside.map((reading) => titled(`Source: ${reading.source}`, readingCharts(view, reading, chartsMax))),
   ];
 }
@@ -82,10 +82,10 @@ export function costSection({ summary: { spending } }: RunView): Content {
   return [
     tiles([
       ['This run', formatUsd(spending.usd)],
-      ['An hour, at its last pace', formatUsd(spending.usdPerHour)],
+      ['Per hour, at the final rate', formatUsd(spending.usdPerHour)],
       ['Limit', spending.limitUsd === null ? 'none' : formatUsd(spending.limitUsd)],
       ['Machines with a price', formatCount(spending.machines)],
     ]),
-    note("Machines and their traffic by their price tables. The vendor's bill may differ."),
+    note("Estimated from the price tables for instances and traffic. The provider's bill may differ."),
   ];
 }

@@ -1,4 +1,4 @@
-// Metrics of any kind as tables, and the section on media quality.
+// The metric tables and the media quality section of the report.
 
 import { isMedia } from '../analysis/quality.ts';
 import type { MetricSummary } from '../summary-types.ts';
@@ -12,11 +12,11 @@ export function metricsContent(metrics: readonly MetricSummary[]): Content {
   return [scores, trends, scalars].map((table) => modelTable(table));
 }
 
-/** With a line for each group. */
+/** Draws one line for each group. */
 function qualityChart(view: RunView, { metric, kind, unit, help }: MetricSummary): Html | null {
   const series = view.quality.filter(({ name }) => name === metric);
   const lines = series.map(({ tags, atMs, values }) => ({ name: tags.group ?? '', x: atMs, y: values }));
-  return timeChart(view, `${metric}, ${kind === 'rate' ? 'share' : 'mean'}`, series[0]?.unit ?? unit, lines, help);
+  return timeChart(view, `${metric}, ${kind === 'rate' ? 'rate' : 'mean'}`, series[0]?.unit ?? unit, lines, help);
 }
 
 export function mediaSection(view: RunView): Content {

@@ -1,6 +1,5 @@
-// The top of a run's page, for whoever reads no further: the verdict and why, what is missing, the load that was asked
-// for against the load delivered, thresholds, the biggest changes and what faults did. Nothing is judged here: verdict
-// and words are the summary's.
+// The first sections of the report: verdict, missing data, planned and delivered load, thresholds, the biggest changes
+// and the impact of faults. The verdict and its reasons are taken unchanged from the summary.
 
 import type { Change, Missing } from '../analysis/types.ts';
 import { playDetails, playName, playText, searchText, stuckOf } from '../impact/words.ts';
@@ -21,7 +20,7 @@ const LOOKS = {
   tainted: { tone: 'warn', word: 'Tainted: not a measurement of the target' },
 } as const;
 const MISSING_OPEN = 5;
-/** What goes on while endpoints stay, unlike joins, which end with the ramp. */
+/** Metrics that are recorded throughout a session. Join metrics are excluded because they end with the ramp-up. */
 const ANSWERS = /^([a-z0-9]+_(req(uest)?_duration|call_setup)|ws_rtt)$/;
 
 export function missingList(missing: readonly Missing[]): Content {
@@ -55,7 +54,7 @@ export function verdictSection({ summary, missing, sources }: RunView): Content 
 
 function loadLines(view: RunView, groups: RunView['timeline']['groups']): Line[] {
   const isPlanKnown = groups.every(({ planned }) => planned !== undefined);
-  const planned = view.line(isPlanKnown ? 'planned' : 'claimed by nodes', sumOf(groups.map(({ planned, owned }) => planned ?? owned)));
+  const planned = view.line(isPlanKnown ? 'planned' : 'assigned to nodes', sumOf(groups.map(({ planned, owned }) => planned ?? owned)));
   // The line ends with the load. Joining it to the zero after the end would draw a ramp-down that was never planned.
   const y = planned.y.map((value, index) => ((planned.x[index] ?? 0) < view.summary.run.durationMs ? value : null));
   return [view.line('active', sumOf(groups.map(({ active }) => active))), { ...planned, y, style: 'dashed', color: 5 }];
@@ -85,12 +84,12 @@ export function thresholdsSection({ summary: { thresholds } }: RunView): Content
 }
 
 function changeCard({ atMs, untilMs, aspect, what, unit, before, after, isWorse, nearest }: Change): Content {
-  // Throughput follows the load, so that more or less of it is not good or bad by itself.
+  // Throughput follows the load, so a change is neither good nor bad in itself.
   const judged = badge(isWorse ? 'bad' : 'good', `${aspect} ${isWorse ? 'worse' : 'better'}`);
   const sign = aspect === 'throughput' ? badge('calm', `throughput ${after > before ? 'up' : 'down'}`) : judged;
   return html`<div>${sign} <small>at ${formatOffset(atMs)}${untilMs !== undefined && `, back at ${formatOffset(untilMs)}`}</small><p>${what}</p>
 <strong>${formatValue(before, unit)} → ${formatValue(after, unit)}</strong>
-${note(nearest === null ? 'No event near it.' : `Nearest event, at ${formatOffset(nearest.atMs)}: ${nearest.text}`)}</div>`;
+${note(nearest === null ? 'No event nearby.' : `Nearest event, at ${formatOffset(nearest.atMs)}: ${nearest.text}`)}</div>`;
 }
 
 export function changesSection({ changes, summary }: RunView): Content {

@@ -1,6 +1,6 @@
-// What the sections of a run's page share: one time axis with the same bands and marks behind every chart, so that the
-// eye can go straight down from a fault to what it did. The timeline has no point for a second of which no window came;
-// here such a jump becomes a gap. Lines a chart and charts a kind are bounded, and with them the size of the page.
+// The data and chart helpers that the report sections share. All charts have the same time axis, bands and annotations,
+// so a fault lines up with its effects. Seconds without a window become gaps. The number of lines per chart and of
+// charts per kind is limited, which limits the page size.
 
 import type { Analysis, SourceReading } from '../analysis/types.ts';
 import { bandsOf } from '../notes.ts';
@@ -16,18 +16,18 @@ import { fold, grid, leftOut } from './parts.ts';
 export interface RunView extends Analysis {
   readonly endMs: number;
   readonly time: Backdrop & { readonly x: Axis };
-  /** Each metric as a whole, without its lines by tag. */
+  /** The overall series of each metric, without those by tag. */
   readonly metrics: readonly MetricSummary[];
-  /** A column of the timeline as a line. */
+  /** Converts a timeline column to a chart line. */
   readonly line: (name: string, column: Column) => Line;
 }
 
-/** Of a kind. A chart has up to 80 kB, and a page must stay under 15 MB. */
+/** Maximum number of charts of one kind. A chart takes up to 80 kB, and the page must stay under 15 MB. */
 const CHARTS_MAX = 24;
 
 export const during = (fromMs: number, toMs: number): string => `${formatOffset(fromMs)} to ${formatOffset(toMs)}`;
 
-/** Not the swarm's own: the nodes are the generator's, and what scouts saw is in the timeline too. */
+/** Excludes the built-in sources: `nodes` describes the load generator, and `scouts` is already in the timeline. */
 export const isOutside = ({ source }: SourceReading): boolean => source !== 'nodes' && source !== 'scouts';
 
 function backdropOf({ summary, tainted, missing, markers }: Analysis, endMs: number): Backdrop {
@@ -40,8 +40,8 @@ function backdropOf({ summary, tainted, missing, markers }: Analysis, endMs: num
   ];
   const marks = [
     ...bandsOf(summary.events, new Set(['loss'])).map(({ fromMs }) => ({ at: fromMs, text: 'node lost' })),
-    ...bandsOf(summary.events, new Set(['scale'])).map(({ fromMs }) => ({ at: fromMs, text: 'load steered' })),
-    // The chart of the load shows its ramps better than a line in every chart would.
+    ...bandsOf(summary.events, new Set(['scale'])).map(({ fromMs }) => ({ at: fromMs, text: 'load changed' })),
+    // Ramps are visible in the load chart, so the other charts do not mark them.
     ...markers.filter(({ kind }) => kind !== 'ramp').map(({ atMs, text }) => ({ at: atMs, text })),
   ];
   return { bands: bands.filter(({ from, to }) => to >= 0 && from < endMs), marks: marks.filter(({ at }) => at > 0 && at < endMs) };
@@ -66,7 +66,7 @@ export function viewOf(analysis: Analysis): RunView {
   };
 }
 
-/** Point by point; what was silent counts as nothing. */
+/** Adds the columns element by element. Missing values count as zero. */
 export const sumOf = (columns: readonly Column[]): number[] =>
   (columns[0] ?? []).map((_, index) => columns.reduce((sum, column) => sum + (column[index] ?? 0), 0));
 
@@ -75,7 +75,7 @@ function swingOf({ y }: Line): number {
   return known.reduce((left, right) => Math.max(left, right)) - known.reduce((left, right) => Math.min(left, right));
 }
 
-/** Of more lines than can be told apart, those that moved most: a host that fell silent matters like one that ran hot. */
+/** With more lines than colors, shows those with the widest range, because a drop matters as much as a spike. */
 export function timeChart(view: RunView, title: string, unit: MetricUnit, all: readonly Line[], label = ''): Html | null {
   const known = all.filter(({ y }) => y.some((value) => value !== null));
   if (known.length === 0) return null;
@@ -83,10 +83,10 @@ export function timeChart(view: RunView, title: string, unit: MetricUnit, all: r
   if (known.length <= COLORS) return chart({ ...view.time, title, y, lines: known });
   const ranked = known.map((line) => ({ line, swing: swingOf(line) })).sort((left, right) => right.swing - left.swing);
   const lines = ranked.slice(0, COLORS).map(({ line }) => line);
-  return chart({ ...view.time, title, y: { ...y, label: `the ${COLORS} of ${known.length} that moved most` }, lines });
+  return chart({ ...view.time, title, y: { ...y, label: `the ${COLORS} of ${known.length} that varied most` }, lines });
 }
 
-/** The first charts, and further ones folded below them. */
+/** Shows the first charts and collapses the others. */
 export function gallery<T>(items: readonly T[], draw: (item: T) => Html | null, openCount = 4): Content {
   const charts = items.slice(0, CHARTS_MAX).flatMap((item) => draw(item) ?? []);
   return [

@@ -1,4 +1,5 @@
-// The page of a search for capacity: the answer, throughput and latency against load with the fitted law, and every step.
+// Renders the result of a capacity search as an HTML page: the capacity, throughput and latency against load with the
+// fitted Universal Scalability Law, and all steps.
 
 import { exitOf, isOfTarget } from '../size/answers.ts';
 import type { Outcome, Sizing, Step } from '../size/types.ts';
@@ -27,7 +28,7 @@ function plots({ steps, fit, carries, unit }: Sizing): Content {
   if (!steps.some((step) => isOfTarget(step) && step.latencyMs !== null)) return null;
   const curve = fit?.curve ?? [];
   const x = { format: formatNumber, label: UNIT_WORDS[unit], min: 0, max: Math.max(...[...steps, ...curve].map(({ load }) => load)) };
-  const marks = carries === null ? [] : [{ at: carries.load, text: `carries ${loadText(carries.load, unit)}` }];
+  const marks = carries === null ? [] : [{ at: carries.load, text: `capacity ${loadText(carries.load, unit)}` }];
   const law: Line = {
     name: 'Universal Scalability Law, 95 % interval',
     x: curve.map(({ load }) => load),
@@ -39,7 +40,7 @@ function plots({ steps, fit, carries, unit }: Sizing): Content {
   };
   const lines = [...(fit === null ? [] : [law]), ...pointsOf(steps, ({ throughputPerS }) => throughputPerS)];
   return grid([
-    chart({ title: 'Good requests a second', x, y: { format: formatNumber }, lines, marks }),
+    chart({ title: 'Successful requests per second', x, y: { format: formatNumber }, lines, marks }),
     chart({ title: 'Mean latency', x, y: unitAxis('ms'), lines: pointsOf(steps, ({ latencyMs }) => latencyMs), marks }),
   ]);
 }
@@ -56,16 +57,16 @@ const rowOf = (step: Step): Content[] => [
 export function sizePage(sizing: Sizing): string {
   const { scenario, steps, unit, upTo, ending, notes } = sizing;
   const tone = ending === 'done' && exitOf(sizing) === 'pass' ? 'good' : 'warn';
-  const heads = [`>${UNIT_WORDS[unit]}`, 'outcome', '>good requests/s', '>mean latency', 'judged on', 'why'];
+  const heads = [`>${UNIT_WORDS[unit]}`, 'outcome', '>successful requests/s', '>mean latency', 'measured during', 'reason'];
   return page({
     title: `Capacity of ${scenario}`,
     subtitle: `searched up to ${loadText(upTo, unit)}`,
     sections: [
-      { title: 'What it carries', body: banner(tone, headline(sizing), list(limitLines(sizing))) },
-      { title: 'What it would need', body: list(needLines(sizing)) },
-      { title: 'How it scales', body: [plots(sizing), list(fitLines(sizing))] },
+      { title: 'Capacity', body: banner(tone, headline(sizing), list(limitLines(sizing))) },
+      { title: 'Requirements', body: list(needLines(sizing)) },
+      { title: 'Scalability', body: [plots(sizing), list(fitLines(sizing))] },
       { title: 'Steps', body: table(heads, steps.map(rowOf)) },
-      { title: 'The generator', body: list(generatorLines(sizing)) },
+      { title: 'Load generator', body: list(generatorLines(sizing)) },
       { title: 'Notes', body: list(notes) },
     ],
   });

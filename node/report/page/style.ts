@@ -1,5 +1,5 @@
-// The look of the pages, which is the console's: the system's fonts, tabular numerals, one accent; red, amber and green
-// only where they mean something. Dark follows the reader's setting, and paper is always light.
+// The style sheet of the HTML pages, which matches the console: system fonts, tabular numerals and one accent color.
+// Red, amber and green only indicate a status. The dark theme follows the system setting, and print is always light.
 
 import { html } from './html.ts';
 

@@ -1,4 +1,4 @@
-// The page of a trend: which build stepped, what drifted, each figure over the runs, and which runs these are.
+// Renders a trend as an HTML page: step changes and drifts, a chart of each metric across the runs, and the list of runs.
 
 import { RUNS_MIN } from '../trend/steps.ts';
 import { hasGotWorse } from '../trend/trend.ts';
@@ -10,7 +10,7 @@ import { page } from './frame.ts';
 import type { Content } from './html.ts';
 import { badge, banner, grid, leftOut, longTable, note } from './parts.ts';
 
-/** Of a section. */
+/** Maximum number of charts in one section. */
 const CHARTS_MAX = 24;
 
 function figureChart({ runs, steps: all, drifts }: Trend, { what, unit, values }: TrendFigure): Content {
@@ -43,13 +43,13 @@ const changeCells = (change: TrendStep | TrendDrift): Content[] => [
   change.p < 0.001 ? '< 0.001' : change.p.toFixed(3),
 ];
 
-const changeHeads = (kind: string): string[] => ['Figure', `>${kind}`, 'Verdict', '>Level', '>95 % interval', '>p'];
+const changeHeads = (kind: string): string[] => ['Metric', `>${kind}`, 'Verdict', '>Level', '>95 % interval', '>p'];
 
 export function trendPage(trend: Trend): string {
   const { runs, steps, drifts, figures } = trend;
   const charts = (shown: readonly TrendFigure[]): Content => [
     grid(shown.slice(0, CHARTS_MAX).map((figure) => figureChart(trend, figure))),
-    leftOut(shown.length - CHARTS_MAX, 'Figures'),
+    leftOut(shown.length - CHARTS_MAX, 'Charts'),
   ];
   const changed = new Set([...steps, ...drifts].flatMap((change) => figures.filter(({ what }) => what === change.what)));
   const others = figures.filter((figure) => !changed.has(figure) && figure.values.some(Boolean));
@@ -72,9 +72,9 @@ export function trendPage(trend: Trend): string {
           charts([...changed]),
         ],
       },
-      { title: 'Left out', body: longTable(['Run', 'Why'], leftRows) },
-      { title: 'Without a change', body: charts(others) },
-      { title: 'Runs', body: longTable(['>Run', 'Build', 'Started (UTC)', 'Where'], runRows) },
+      { title: 'Excluded runs', body: longTable(['Run', 'Reason'], leftRows) },
+      { title: 'Unchanged metrics', body: charts(others) },
+      { title: 'Runs', body: longTable(['>Run', 'Build', 'Started (UTC)', 'Location'], runRows) },
     ],
   });
 }

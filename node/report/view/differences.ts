@@ -67,7 +67,7 @@ export const leadingDifferences = ({ differences }: Comparison): Difference[] =>
 const BUDGET_STATES = {
   pass: { text: 'met', short: '✓', tone: 'good' },
   fail: { text: 'exceeded', short: '✗', tone: 'bad' },
-  chance: { text: 'may be chance', short: '~', tone: 'warn' },
+  chance: { text: 'may be noise', short: '~', tone: 'warn' },
   'no-samples': { text: 'no samples', short: '?', tone: 'bad' },
 } as const;
 

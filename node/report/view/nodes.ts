@@ -19,11 +19,11 @@ const toneOf = ({ state }: NodeSummary, normal?: CellTone): CellTone | undefined
 /** The short form includes the state, and omits the usual case of a load node that finished. */
 function roleCell(node: NodeSummary): TableCell {
   const { state, role, isCoordinator, isVoter, isScout } = node;
-  const office = isCoordinator ? 'coordinator' : isVoter ? 'voter' : '';
-  const unusualRole = isScout ? 'scout' : role === 'load' ? '' : office === '' ? 'witness' : 'no load';
+  const committeeRole = isCoordinator ? 'coordinator' : isVoter ? 'voter' : '';
+  const unusualRole = isScout ? 'scout' : role === 'load' ? '' : committeeRole === '' ? 'witness' : 'no load';
   const join = (...words: string[]): string => words.filter((word) => word !== '').join(', ');
-  const short = join(office, unusualRole, state === 'finished' ? '' : state);
-  return { text: join(isScout ? 'scout' : role, office), short, tone: toneOf(node, 'dim') };
+  const short = join(committeeRole, unusualRole, state === 'finished' ? '' : state);
+  return { text: join(isScout ? 'scout' : role, committeeRole), short, tone: toneOf(node, 'dim') };
 }
 
 /** A node without load records no windows. Its values are unknown, not zero. */

@@ -1,18 +1,18 @@
-// What a run came to in one word, and how long it lasted, as terminal and console say it. A run that its operator stopped
-// has failed for a script, but nothing in it did: that is another word. Pure: the console's page takes it to the browser.
+// The outcome and the duration of a run, as all outputs show them. A run that the operator stopped exits with an error
+// code, but is shown as `stopped` because nothing in it failed.
 
 import { EXIT } from '../../base/errors.ts';
 import type { Summary } from '../summary-types.ts';
 import { formatDuration } from '../units.ts';
 
-/** `verdict` may also say that there is none yet, as in a list of runs. */
+/** The verdict type is generic because a list of runs also contains runs without a verdict. */
 export const outcomeOf = <Verdict extends string>(run: { verdict: Verdict; exitCode: number | null }): Verdict | 'stopped' =>
   run.exitCode === EXIT.stoppedByOperator ? 'stopped' : run.verdict;
 
-/** Its end came before its time, which is then worth telling. */
+/** Returns true if the run ended before its planned duration. */
 export const isCutShort = ({ end, plannedDurationMs }: Summary['run']): boolean => end !== 'completed' && plannedDurationMs !== 0;
 
-/** `12 s of 40 s`, or `40 s` where it lasted as planned. */
+/** Returns `12 s of 40 s`, or `40 s` if the run lasted as long as planned. */
 export function ranText(run: Summary['run']): string {
   if (run.startedWallMs === null) return 'never started';
   return isCutShort(run) ? `${formatDuration(run.durationMs)} of ${formatDuration(run.plannedDurationMs)}` : formatDuration(run.durationMs);

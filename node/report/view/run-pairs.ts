@@ -1,32 +1,32 @@
-// What two runs have in common, for whoever lays them side by side: which requests belong together, and whether the runs
-// can be compared at all. Pure: the console's page takes it to the browser.
+// Helpers for comparing two runs: they pair the requests, check whether both runs applied the same load, and order the
+// runs.
 
 import type { RequestSummary, Summary } from '../summary-types.ts';
 import { formatDuration } from '../units.ts';
 
-/** The same request of both runs; undefined = that run did not make it. */
+/** The same request in both runs. An element is undefined if that run did not make the request. */
 export type RequestPair = readonly [first: RequestSummary | undefined, second: RequestSummary | undefined];
 
 const keyOf = ({ type, name }: RequestSummary): string => `${type}\u001f${name}`;
 
-/** Of all groups; what stands for several requests is not the same ones in both runs. */
+/** Returns the rows over all groups, without the "others" row, which covers different requests in each run. */
 const wholeRows = ({ requests }: Summary): RequestSummary[] =>
   (requests?.rows ?? []).filter(({ group, type }) => group === null && type !== '');
 
-/** In the second run's order, which is the one that people ask about. Runs of earlier versions know no requests. */
+/** Returns the pairs in the order of the second run. Summaries of older versions have no requests. */
 export function requestPairs(first: Summary, second: Summary): RequestPair[] {
   const before = new Map(wholeRows(first).map((row) => [keyOf(row), row]));
   const after = new Map(wholeRows(second).map((row) => [keyOf(row), row]));
   return [...new Set([...after.keys(), ...before.keys()])].map((key) => [before.get(key), after.get(key)]);
 }
 
-/** Below this, two runs of one plan are equally long: ends are told and noticed by the second. */
+/** Two runs count as equally long above this ratio of their durations, because the end of a run is only detected to the second. */
 const LENGTH_SHARE_MIN = 0.95;
 
 /**
- * Whether both runs were to have the same number of endpoints at the same times. The curves are samples at moments that
- * depend on the length of the run, so a value may also be that of a moment beside it. The hash of the plan does not
- * tell: it is also of thresholds and descriptions, and not of what an operator ordered.
+ * Returns true if both runs planned the same number of endpoints at the same times. The sample times of the curves
+ * depend on the run's duration, so neighboring samples also match. The plan hash is not suitable: it includes
+ * thresholds and descriptions, but not operator commands.
  */
 function hadSamePlan(first: Summary, second: Summary): boolean {
   const one = first.load.curve;
@@ -46,21 +46,21 @@ function hadSamePlan(first: Summary, second: Summary): boolean {
   );
 }
 
-/** Which groups got another load than in the other run, where both were equally long: their curves together may be alike. */
+/** Compares the load of each group in two equally long runs. Their total curves can match even if the groups differ. */
 const hadSameGroups = (first: Summary, second: Summary): boolean =>
   first.load.groups.every(({ livesDue, activePeakPlanned }, index) => {
     const other = second.load.groups[index];
     return other?.livesDue === livesDue && other.activePeakPlanned === activePeakPlanned;
   });
 
-/** Null = both had the same load. */
+/** Returns null if both runs applied the same load. */
 export function planWarning(first: Summary, second: Summary): string | null {
   const lengths = [first, second].map(({ run }) => run.durationMs);
   const isSameLength = Math.min(...lengths) >= Math.max(...lengths) * LENGTH_SHARE_MIN;
   if (!hadSamePlan(first, second) || (isSameLength && !hadSameGroups(first, second)))
-    return 'the plans differ: these runs did not put the same load on';
+    return 'the plans differ: these runs did not apply the same load';
   if (isSameLength) return null;
-  return `the load lasted ${lengths.map(formatDuration).join(' in one run and ')} in the other: compare shares and rates, not counts`;
+  return `the load lasted ${lengths.map(formatDuration).join(' in one run and ')} in the other: compare percentages and rates, not counts`;
 }
 
 export interface StoredSummary {

@@ -1,5 +1,5 @@
-// What a launch would cost, vendor by vendor, as `plan --on` reckons it: machines, addresses, traffic; and what has no
-// price and comes on top.
+// The estimated cost of a launch by provider, as `plan --on` computes it: instances, addresses and traffic, plus the
+// items without a known price.
 
 import type { CostView, ProblemView } from '../../protocol.ts';
 import { Grid } from './grid.tsx';
@@ -17,25 +17,25 @@ export function CostTable({ cost }: { cost: CostView }) {
     <div class="cost">
       <p>
         {isFree ? (
-          'Nobody is paid for these machines.'
+          'These machines cost nothing.'
         ) : worstUsd === null ? (
           <>
             <strong>Cost unknown</strong>
-            {totalUsd > 0 && `: ${formatUsd(totalUsd)}, and what has no price`}.
+            {totalUsd > 0 && `: ${formatUsd(totalUsd)} plus the items without a price`}.
           </>
         ) : (
           <>
-            About <strong>{formatUsd(totalUsd)}</strong> for {formatClock(runMs)} of each machine, {formatUsd(usdPerHour)} an hour; at worst{' '}
+            About <strong>{formatUsd(totalUsd)}</strong> for {formatClock(runMs)} per machine, {formatUsd(usdPerHour)} per hour; at most{' '}
             <strong>{formatUsd(worstUsd)}</strong>.
           </>
         )}
       </p>
       {missing.map((what) => (
         <p key={what} class="warn">
-          Not known: <Text text={what} max={200} />
+          Unknown: <Text text={what} max={200} />
         </p>
       ))}
-      <Grid caption="Cost by vendor" head={['Vendor', 'Count', 'Total', 'Machines', 'Addresses', 'Traffic']} rows={rows} />
+      <Grid caption="Cost by provider" head={['Provider', 'Count', 'Total', 'Machines', 'Addresses', 'Traffic']} rows={rows} />
       {!isFree &&
         notes.map((note) => (
           <p key={note} class="dim note">
@@ -46,11 +46,11 @@ export function CostTable({ cost }: { cost: CostView }) {
   );
 }
 
-/** Why `launch` would refuse. */
+/** Lists the reasons why `launch` would reject the request. */
 export function Refusals({ problems }: { problems: readonly ProblemView[] }) {
   if (problems.length === 0) return null;
   return (
-    <ul class="troubles" aria-label="Why it would be refused">
+    <ul class="troubles" aria-label="Why the launch would be rejected">
       {problems.map(({ code, message, hint }) => (
         <li key={`${code} ${message}`} class="bad">
           <Text text={message} max={300} />

@@ -1,5 +1,5 @@
-// The run is over: what it came to in one line, and of which moment the rest of the page is true. Where the report could
-// not be had in time that is said, and where it is.
+// The notice after a run has ended: its outcome, and the time of the data on the rest of the page. If the report could
+// not be fetched in time, the notice explains where to find it.
 
 import { outcomeOf } from '../../../../node/report/view/outcome.ts';
 import type { Model } from './model.ts';
@@ -14,13 +14,13 @@ function Why(model: Model) {
   if (isServedByNode(model))
     return (
       <span class="dim">
-        The node that served this page has left. The page keeps what it has; <code>quilt-swarm console FOLDER</code> where the run was
-        coordinated shows it again.
+        The node that served this page has exited. The page keeps its data; to open it again, run <code>quilt-swarm console FOLDER</code> on
+        the machine that coordinated the run.
       </span>
     );
   const heardWallMs = line.is === 'away' ? line.heardWallMs : null;
   if (heardWallMs === null || live === null) return null;
-  return <span class="dim">Its nodes are gone; below the report is what was known at {clockOf(heardWallMs)}.</span>;
+  return <span class="dim">Its nodes have exited; the data below the report is from {clockOf(heardWallMs)}.</span>;
 }
 
 export function EndNote(model: Model) {
@@ -28,8 +28,8 @@ export function EndNote(model: Model) {
   if (report === null) {
     return (
       <p class="notice warn" role="alert">
-        The run is over, and its nodes were gone before their report could be had. What is shown is what was known
-        {live === null ? '' : ` at ${clockOf(live.atWallMs)}`}. The report is where the run was coordinated:{' '}
+        The run is over, and its nodes exited before the report could be fetched. The page shows the last known state
+        {live === null ? '' : ` at ${clockOf(live.atWallMs)}`}. The report is on the machine that coordinated the run:{' '}
         <code>quilt-swarm report FOLDER</code>
       </p>
     );
@@ -37,12 +37,12 @@ export function EndNote(model: Model) {
   const { verdict, run } = report;
   const outcome = outcomeOf(verdict);
   return (
-    <section class="end" aria-label="The end">
+    <section class="end" aria-label="End of the run">
       <p>
         The run is over: <strong class={outcomeTone[outcome]}>{outcome}</strong>
         {run.madeAloneBy !== undefined && (
           <>
-            , as <Text text={run.madeAloneBy} max={40} /> alone saw it
+            , measured by <Text text={run.madeAloneBy} max={40} /> only
           </>
         )}
         . <Why {...model} />

@@ -1,5 +1,5 @@
-// Faults in the report of a run: what is still broken, the impact table with what is known of each fault, and the hosts
-// that scouts watched. The words are those of the terminal.
+// The faults in a run's report: those that are still active, the impact table with the details of each fault, and the
+// hosts that scouts monitored.
 
 import { playDetails, playName, playText, stuckOf } from '../../../../node/report/impact/words.ts';
 import type { Summary } from '../../../../node/report/summary-types.ts';

@@ -1,5 +1,5 @@
-// Where two runs go on, which one this is: the console follows the newest in its folder, and who looks must not take it
-// for the one before, nor lose that. Operators change over here; everybody is told that the page has changed.
+// The notice that appears when two runs are active. The console follows the newest run in its folder, and the notice
+// keeps users from confusing the two. Operators can switch between the runs; all users are notified of a switch.
 
 import { useState } from 'preact/hooks';
 import type { WatchRequest } from '../../protocol.ts';
@@ -19,14 +19,14 @@ export function OtherRun({ started, left, session }: Pick<Model, 'started' | 'le
     <div class="notice warn other-run" role="alert">
       {beside === undefined ? (
         <p>
-          Another run is shown now. Before it, this page showed <Text text={left?.scenario ?? ''} max={60} />, run{' '}
+          The page switched to another run. It previously showed <Text text={left?.scenario ?? ''} max={60} />, run{' '}
           <Text text={left?.runId ?? ''} max={24} />.
         </p>
       ) : (
         <p>
           {beside.isOwn
-            ? 'This run was started elsewhere, in the same folder. The one that this console started goes on:'
-            : 'A newer run goes on, which was started elsewhere in the same folder:'}{' '}
+            ? 'This run was started elsewhere in the same folder. The run that this console started is still active:'
+            : 'A newer run is active, started elsewhere in the same folder:'}{' '}
           <Text text={beside.run} max={60} />{' '}
           <button type="button" onClick={() => watch(beside.isOwn ? 'own' : 'newest')}>
             Show it

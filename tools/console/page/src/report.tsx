@@ -1,5 +1,5 @@
-// The report of a run as a page to read: verdict and reasons first, then thresholds, load, metrics, errors, nodes and
-// what happened. Everything is from summary.json.
+// The report of a run, built from summary.json: the verdict and its reasons, followed by requests, load, thresholds,
+// metrics, errors, nodes and events.
 
 import type { ComponentChildren } from 'preact';
 import { exitWords } from '../../../../node/base/errors.ts';
@@ -30,7 +30,7 @@ export const outcomeTone: Readonly<Record<ReturnType<typeof outcomeOf<RunRow['ve
   unknown: 'calm',
 };
 
-/** `children` stand between what decided the verdict and all that was measured. */
+/** `children` are placed between the thresholds and the metric tables. */
 export function ReportView({
   summary,
   download,
@@ -53,7 +53,7 @@ export function ReportView({
             <Chip tone={outcomeTone[outcome]}>{outcome}</Chip>
             {run.madeAloneBy !== undefined && (
               <strong class="warn">
-                as <Text text={run.madeAloneBy} max={40} /> alone saw it
+                measured by <Text text={run.madeAloneBy} max={40} /> only
               </strong>
             )}
             <span class="dim">

@@ -1,5 +1,5 @@
-// How it stands with the run that is watched, decided once from all that the page knows: header, cards and foot say
-// this and nothing of their own. After the end it is nobody's fault that nothing comes. Pure.
+// Derives the status of the watched run from the page's model, so that the header, the cards and the footer always
+// agree. After a run has ended, a closed connection is not an error.
 
 import { outcomeOf } from '../../../../node/report/view/outcome.ts';
 import type { Model } from './model.ts';
@@ -9,18 +9,18 @@ const NAME = 'quilt-swarm';
 
 export type Stand =
   | 'connecting'
-  /** Nothing was run here, or nothing is left of it. */
+  /** No run has taken place here, or no data of it remains. */
   | 'none'
-  /** Started, and its swarm is not complete. */
+  /** The run has started, but not all nodes have joined. */
   | 'forming'
   | 'live'
   | 'over'
-  /** The console answers, the swarm does not. */
+  /** The console responds, but the swarm does not. */
   | 'away'
-  /** The console does not answer. */
+  /** The console does not respond. */
   | 'lost';
 
-/** The line is lost because the run is over: the node that served the page left at the end. */
+/** Returns true if the connection closed because the node that served the page exited at the end of the run. */
 export const isServedByNode = ({ line, report, session }: Model): boolean =>
   line.is === 'lost' && report !== null && session?.mode === 'watch';
 
@@ -37,15 +37,15 @@ export function standOf(model: Model): Stand {
 
 export const standNames: Readonly<Record<Stand, string>> = {
   connecting: 'connecting',
-  none: 'no run now',
+  none: 'no active run',
   forming: 'forming',
   live: 'live',
   over: 'run over',
-  away: 'swarm away',
+  away: 'swarm unreachable',
   lost: 'disconnected',
 };
 
-/** For the browser's tab, where it is read from afar. */
+/** Returns the title of the browser tab. */
 export function titleOf(model: Model): string {
   const { live, report, reading } = model;
   if (reading !== null) return `${reading} · ${NAME}`;
@@ -55,17 +55,14 @@ export function titleOf(model: Model): string {
   return `${now ?? standNames[stand]} · ${NAME}`;
 }
 
-/**
- * Where a page begins whose address names no part of it; null = not known yet. Catapult is for who has nothing to look
- * at.
- */
+/** Returns the view to open if the URL names none, or null if that is not yet known. Catapult opens if there is no run to show. */
 export function landingOf({ line, live, report }: Model): 'live' | 'catapult' | null {
   if (live !== null || report !== null) return 'live';
   if (line.is !== 'away') return null;
   return line.isForming ? 'live' : 'catapult';
 }
 
-/** Of which swarm or run the page tells, for its foot. */
+/** Returns the name of the swarm or run for the page footer. */
 export function subjectOf(model: Model): string {
   const { session, live, report } = model;
   const stand = standOf(model);

@@ -1,6 +1,6 @@
-// How figures and foreign texts look on the page: short numbers with units, clocks, and texts with their control
-// characters made visible. Pure. What comes in may be hostile: nothing here makes markup, and direction overrides are
-// shown as what they are, so that a name cannot turn around the text beside it.
+// Formats numbers and untrusted text for the page. The number formats are those of node/report/units.ts. Control
+// characters and bidirectional overrides are made visible, so that a name cannot reverse the text next to it. Nothing
+// here produces markup.
 
 import type { MetricUnit } from '../../../../node/report/stats-types.ts';
 import * as units from '../../../../node/report/units.ts';
@@ -26,21 +26,18 @@ export const formatUnit = orNone((value, unit: MetricUnit) =>
 );
 
 /**
- * What writes nothing, turns writing around or parts lines: by number, but for the selector that every emoji carries.
- * Half a pair is no character at all.
+ * Matches invisible characters, bidirectional controls, line separators and lone surrogates, which are shown as code
+ * points. The emoji variation selector is excluded.
  */
 const invisible = /(?!\ufe0f)[\p{Default_Ignorable_Code_Point}\p{Surrogate}\u2028-\u202e\u2066-\u2069\u061c\ufff9-\ufffb\u2800\u00ad]/gu;
 const control = /[\u0000-\u001f\u007f-\u009f]/g;
-/** More marks on one letter than any script has climb over the lines above. */
+/** Matches more combining marks on one letter than any script uses. They would overlap the lines above. */
 const piled = /(\p{Mark}{4})(\p{Mark}+)/gu;
 
-/** Of a text that no caller cuts; a name of a megabyte would be the whole page. */
+/** Default length limit, so that a name of a megabyte cannot fill the page. */
 export const SHOWN_MAX = 300;
 
-/**
- * A foreign text as it may be shown: ESC becomes ␛, a newline ␊, and so on; at most `max` characters of it, with how
- * many are left out.
- */
+/** Makes untrusted text safe to display: ESC becomes ␛, a newline ␊, and so on. Text beyond `max` characters is replaced by its length. */
 export function shown(text: string, max = SHOWN_MAX): string {
   const short = cut(text, max);
   const visible = (short ?? text)
@@ -53,19 +50,19 @@ export function shown(text: string, max = SHOWN_MAX): string {
   return short === null ? visible : `${visible}… (${text.length - short.length} more)`;
 }
 
-/** At most `max` characters of it, whole code points; null when nothing is cut. */
+/** Truncates text to at most `max` characters without splitting a code point. Returns null if the text fits. */
 export function cut(text: string, max: number): string | null {
   if (text.length <= max) return null;
   const end = /[\ud800-\udbff]/.test(text[max - 1] ?? '') ? max - 1 : max;
   return text.slice(0, end);
 }
 
-/** Of a name in a table, where that tells it from the others: a few lines on a phone. */
+/** Length at which a name in a table is truncated, unless more is needed to distinguish it. This is a few lines on a phone. */
 const NAME_LENGTH = 80;
-/** Behind the first difference of two names, so that it is seen as one. */
+/** Number of characters shown after the first difference between two names, so that the difference is noticeable. */
 const DIFFERENCE_SHOWN = 12;
 
-/** How much of each name is shown, so that no two rows look the same. */
+/** Returns the length to which names can be truncated while all rows stay distinguishable. */
 export function nameLengthOf(rows: readonly { readonly name: string }[]): number {
   const sorted = [...new Set(rows.map(({ name }) => name))].sort();
   const needed = sorted.map((name, index) => {
@@ -81,8 +78,8 @@ const LONG_WORD = /\S{13}/;
 const PIECE = /.{1,20}/gsu;
 
 /**
- * The text in pieces between which a line may end: behind the dots and dashes of long names, and within words that have
- * none. A cell of a table is then as wide as a piece, not as a letter.
+ * Splits text at the positions where a line may break: after the punctuation in long names, and inside long words
+ * without any. A table cell is then at least as wide as a segment, instead of a single letter.
  */
 export function pieces(text: string): readonly string[] {
   if (!LONG_WORD.test(text)) return [text];

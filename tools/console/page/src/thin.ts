@@ -1,16 +1,16 @@
-// Fewer points than there are seconds, without losing what matters: each stretch of points becomes two, its lowest and
-// its highest value, so a peak of one second is seen in a picture of three hours. Stretches lie at multiples of their
-// length (a power of two), so that they do not shimmer while the picture moves. Pure.
+// Downsamples the columns of the history for the charts. Each bucket becomes two points, its minimum and maximum, so a
+// spike of one second stays visible in a chart of three hours. Buckets are aligned to multiples of their size, a power
+// of two, so that lines do not flicker while the chart scrolls.
 
 import { extremeIndexes } from '../../../../node/report/view/downsample.ts';
 
 export interface Thinned {
   readonly x: number[];
-  /** For each column: null = nothing recorded. */
+  /** Null marks a missing value. */
   readonly columns: (number | null)[][];
 }
 
-/** Points per stretch so that at most about `points` points are drawn. */
+/** Returns the bucket size at which at most about `points` points are drawn. */
 export function stretchOf(count: number, points: number): number {
   let stretch = 1;
   while (count / stretch > points / 2) stretch *= 2;
@@ -19,7 +19,7 @@ export function stretchOf(count: number, points: number): number {
 
 const numberOrNull = (value: number | undefined): number | null => (value === undefined || Number.isNaN(value) ? null : value);
 
-/** Points `from` to `to` (exclusive), and one stretch beyond at either end, so that lines reach the edges. */
+/** Downsamples the points from `from` to `to` (exclusive), plus one bucket at either end so that the lines reach the edges. */
 export function thin(times: Float64Array, columns: readonly (Float32Array | null)[], from: number, to: number, points: number): Thinned {
   const stretch = stretchOf(to - from, points);
   const first = Math.max(0, (Math.floor(from / stretch) - 1) * stretch);
@@ -48,7 +48,7 @@ export function thin(times: Float64Array, columns: readonly (Float32Array | null
   return { x, columns: thinned };
 }
 
-/** The sum of columns; NaN where none has a value. */
+/** Adds the columns element by element. The result is NaN where no column has a value. */
 export function sumOf(columns: readonly (Float32Array | null)[], length: number): Float32Array {
   const sum = new Float32Array(length).fill(Number.NaN);
   for (const column of columns) {

@@ -1,5 +1,5 @@
-// Thresholds with what is measured now and how far that is from the limit. Of a threshold that wants less, the bar
-// fills towards the limit; of one that wants more, it empties.
+// The thresholds with their measured values and their distance from the limit. The bar fills as a value approaches its
+// limit, whether that is an upper or a lower limit.
 
 import type { ThresholdResult } from '../../../../node/report/summary-types.ts';
 import { formatValue } from '../../../../node/report/units.ts';
@@ -9,7 +9,7 @@ import { formatShare, NONE } from './text.ts';
 
 const wantsMore = (expression: string): boolean => expression.includes('>');
 
-/** Room that is left, as a share of the limit; negative = not met. */
+/** Returns the remaining margin as a fraction of the limit. It is negative if the threshold is not met. */
 function roomOf({ expression, observed, limit }: ThresholdResult): number | null {
   if (observed === null) return null;
   const scale = Math.abs(limit) || 1;
@@ -25,9 +25,9 @@ function toneOf(threshold: ThresholdResult, isMet: boolean): Tone {
 interface ThresholdsProps {
   readonly thresholds: readonly ThresholdResult[];
   readonly when?: 'now' | 'measured';
-  /** While a swarm forms nobody has looked at them: none are told, and there may be some. */
+  /** While the swarm forms, thresholds are not reported yet, although the scenario may have some. */
   readonly isForming?: boolean;
-  /** The plan was carried out: what has no samples by then is not met, as the verdict has it. */
+  /** The run completed its plan, so a threshold without samples is not met, as in the verdict. */
   readonly isCompleted?: boolean;
 }
 
@@ -36,9 +36,11 @@ export function Thresholds({ thresholds, when = 'now', isForming = false, isComp
   const failing = thresholds.filter((threshold) => !isMet(threshold)).length;
   const aside = failing === 0 ? null : <Chip tone="bad">{`${failing} of ${thresholds.length} not met`}</Chip>;
   return (
-    // Beside each other after the end: what was last seen, and what the report says.
+    // After a run, the live card and the report's card are on the same page, so their titles differ.
     <Card title={when === 'now' ? 'Thresholds' : 'Thresholds, measured'} aside={aside}>
-      {thresholds.length === 0 && <p class="dim">{isForming ? 'They are measured when the load begins.' : 'The scenario has none.'}</p>}
+      {thresholds.length === 0 && (
+        <p class="dim">{isForming ? 'Thresholds are evaluated once the load starts.' : 'The scenario has no thresholds.'}</p>
+      )}
       <ul class="thresholds">
         {thresholds.map((threshold) => {
           const { selector, expression, unit, observed, limit, state, abortOnFail } = threshold;
