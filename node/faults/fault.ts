@@ -19,7 +19,7 @@ interface Described<Options> {
   readonly options: z.ZodType<Options>;
   /** A valid value, for help texts and the compliance suite. */
   readonly example: unknown;
-  /** Returns a short description for fault schedules and reports, such as "mixer is killed". */
+  /** Returns a short description for fault schedules and reports, such as "mixer is killed". It is part of the plan hash. */
   describe(options: Options): string;
   /** Returns true if the fault is instantaneous and needs no `for`. */
   isMoment?(options: Options): boolean;

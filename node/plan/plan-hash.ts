@@ -10,7 +10,11 @@ import { type MeetingCall, UPLINK_BPS_DEFAULT, type ValidMeetings, type ValidSce
 export function hashOfPlan(scenario: ValidScenario, plan: Omit<Plan, 'hash'>): string {
   // `files` is excluded because it depends on the machine. The files' content is already part of the data and behaviors.
   const groups = scenario.groups.map((group) => ({ ...group, uplinkBps: group.uplinkBps ?? UPLINK_BPS_DEFAULT, connections: undefined }));
-  const hashed = { ...scenario, groups, files: [], notes: undefined, meetings: hashedMeetings(scenario.meetings) };
+  const timetable = scenario.timetable && {
+    ...scenario.timetable,
+    faults: scenario.timetable.faults.map((fault) => ({ ...fault, text: hashedFaultText(fault.text) })),
+  };
+  const hashed = { ...scenario, groups, timetable, files: [], notes: undefined, meetings: hashedMeetings(scenario.meetings) };
   const hash = createHash('sha256');
   writeCanonicalJson({ scenario: hashed, plan }, (piece) => hash.update(piece));
   return hash.digest('hex');
@@ -27,3 +31,21 @@ function hashedCall({ timeout: timeoutMs, rate: ratePerS, captures, save, ...oth
   const saved = Object.entries(save ?? captures).map(([name, where]) => [name, typeof where === 'string' ? { json: where } : where]);
   return { ...others, timeoutMs, ratePerS, save: Object.fromEntries(saved) };
 }
+
+/** Phrases of fault descriptions, and how release 2615698b wrote them. The descriptions are part of that release's hash. */
+const RELEASED_PHRASES: readonly (readonly [RegExp, string])[] = [
+  [/^all traffic is dropped/, 'nothing passes'],
+  [/^alternately (.*? up),/, '$1 in turns,'],
+  [/^a memory leak of (\S+ \w+)/, '$1 of memory leak away'],
+  [/ is full except for /, ' is full but for '],
+  [/ is paused$/, ' stands still'],
+  [/ and restarted$/, ', and started again'],
+  [/ is limited to (.*?) per second on the disk /, ' gets $1 a second from the disk '],
+  [/including ssh/, 'ssh too'],
+  [/ does not respond/, ' does not answer'],
+  [/% reordered/g, '% out of order'],
+  [/% duplicated/g, '% twice'],
+];
+
+export const hashedFaultText = (text: string): string =>
+  RELEASED_PHRASES.reduce((result, [phrase, released]) => result.replace(phrase, released), text);
