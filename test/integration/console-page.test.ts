@@ -261,16 +261,16 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     demo.tell({ ...away, isOver: true });
     await page
       .getByRole('alert')
-      .filter({ hasText: 'gone before their report could be had' })
+      .filter({ hasText: 'exited before the report could be fetched' })
       .getByText('quilt-swarm report FOLDER')
       .waitFor();
     expect(await page.getByRole('region', { name: 'Steer the run' }).count()).toBe(0);
     demo.finish();
     demo.tell({ ...away, isOver: true });
-    await page.getByRole('region', { name: 'The end' }).getByText(`what was known at ${then}`).waitFor();
+    await page.getByRole('region', { name: 'End of the run' }).getByText(`the data below the report is from ${then}`).waitFor();
     expect(await page.getByRole('alert').count()).toBe(0);
     demo.cut();
-    await page.getByRole('region', { name: 'The end' }).getByText('The node that served this page has left').waitFor();
+    await page.getByRole('region', { name: 'End of the run' }).getByText('The node that served this page has exited').waitFor();
     await page.getByRole('status').filter({ hasText: 'run over' }).waitFor();
     expect(await page.getByRole('alert').count(), 'nothing is wrong').toBe(0);
   });

@@ -87,7 +87,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     await page.getByRole('dialog').waitFor();
     const state = { ...createDemoFeed({ seed: 7, nodes: 3, totalS: 60 }).state(30, 0, 1), runId: 'another' };
     demo.tell({ type: 'state', state });
-    await page.getByRole('alert').getByText('Another run is shown now').waitFor();
+    await page.getByRole('alert').getByText('The page switched to another run').waitFor();
     expect(await page.getByRole('dialog').count(), 'the dialog referred to the previous run').toBe(0);
     const started = {
       command: 'quilt-swarm run',
@@ -137,16 +137,16 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     await rows.nth(1).getByLabel('Machines').fill('4');
     await rows.nth(1).getByLabel('Market').selectOption('spot+');
     const launch = page.getByRole('button', { name: 'Launch…' });
-    await page.getByRole('list', { name: 'Why it would be refused' }).getByText('under which address?').waitFor();
+    await page.getByRole('list', { name: 'Why the launch would be rejected' }).getByText('under which address?').waitFor();
     expect(await launch.isDisabled(), 'refused').toBe(true);
     await page.getByLabel('This computer, as they reach it').fill('203.0.113.7');
     await page.getByLabel('Cost at most, USD').fill('2.5');
     await expect.poll(() => launch.isEnabled()).toBe(true);
-    const cost = page.locator('#plan').getByRole('table', { name: 'Cost by vendor' });
+    const cost = page.locator('#plan').getByRole('table', { name: 'Cost by provider' });
     expect(await cost.getByRole('row').allTextContents()).toEqual([
-      expect.stringMatching(/^Vendor/),
-      expect.stringMatching(/^local1\$0/),
-      expect.stringMatching(/^aws4\$0\.1/),
+      expect.stringMatching(/^Provider/),
+      expect.stringMatching(/^local10\.00 USD/),
+      expect.stringMatching(/^aws40\.1\d USD/),
     ]);
     await launch.click();
     const dialog = page.getByRole('dialog');
@@ -230,7 +230,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
 
     await page.getByRole('tab', { name: 'Runs' }).click();
     await again(LAUNCHED).click();
-    await dialog.getByRole('table', { name: 'Cost by vendor' }).waitFor();
+    await dialog.getByRole('table', { name: 'Cost by provider' }).waitFor();
     const answer = await posted(page, `runs/${LAUNCHED}/again`, () => dialog.getByRole('button', { name: 'Launch', exact: true }).click());
     expect(answer).toEqual({ agreedUsd: expect.closeTo(0.442, 2) });
     await page.getByRole('timer').waitFor();
@@ -289,7 +289,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
   it('fits a phone with instances of two providers', async () => {
     const { page } = await open({ hostile: 'x'.repeat(300) }, `#/catapult/spike.yaml/again/${LAUNCHED}`, { width: 360, height: 740 });
     await page.locator('.placement').nth(1).waitFor();
-    await page.locator('#plan').getByRole('table', { name: 'Cost by vendor' }).waitFor();
+    await page.locator('#plan').getByRole('table', { name: 'Cost by provider' }).waitFor();
     expect(await overflow(page)).toBe(0);
   });
 });

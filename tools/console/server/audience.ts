@@ -1,5 +1,5 @@
-// Who watches, and what each of them has: news goes to all, the run by the second as a whole to who needs it and as
-// what is new to the others. Who comes gets at once what is known.
+// Tracks the connected pages and broadcasts to them. A new or lagging page receives all known data; the others receive
+// only updates.
 
 import type { LiveTimeline } from '../../../node/runtime/collector.ts';
 import type { LiveMessage } from '../protocol.ts';
@@ -8,25 +8,25 @@ import type { KnownRun } from './known-run.ts';
 
 export interface Audience {
   readonly size: () => number;
-  /** Answers how to leave. */
+  /** Returns a function that removes the watcher. */
   add(watcher: Watcher): () => void;
   tell(message: LiveMessage): void;
-  /** As text. */
+  /** Sends a serialized message to operators only. */
   tellOperators(text: string): void;
-  /** `part` was just added to what is known; `isWhole`: it is all of it. */
+  /** Broadcasts a timeline part that was just merged. `isWhole` means that it is the full timeline. */
   tellTimeline(part: LiveTimeline, isWhole: boolean): void;
-  /** Of T0 the swarm time. */
+  /** Broadcasts new events, with times relative to `t0SwarmMs`. */
   tellEvents(t0SwarmMs: number): void;
-  /** Everybody needs the whole again. */
+  /** Marks all watchers as needing the full timeline again. */
   beginAnew(): void;
 }
 
 const timelineText = (timeline: LiveTimeline, isWhole: boolean): string =>
   JSON.stringify({ type: 'timeline', isWhole, ...timeline } satisfies LiveMessage);
 
-/** `away`: that the swarm does not answer; null = it does. */
+/** `away` returns the message for an unreachable swarm, or null if the swarm responds. */
 export function createAudience(known: KnownRun, events: EventFeed, away: () => LiveMessage | null): Audience {
-  /** What each still needs: 'whole' until it has everything so far. */
+  /** A watcher is 'whole' until it has received the full timeline. */
   const watchers = new Map<Watcher, 'whole' | 'new'>();
 
   const giveWhole = (watcher: Watcher, text: string | null): void => {

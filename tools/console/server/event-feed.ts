@@ -1,36 +1,33 @@
-// What watchers are told of what happened: all of it once, then what is new. All again to everybody when the list is
-// another than was told: older notes came in between, or T0, which times are told from, became known.
+// Sends events to watchers: all of them once, then only new ones. All are sent again when older events are inserted or
+// T0 changes.
 
 import type { EventNote } from '../../../node/runtime/node-names.ts';
 import type { LiveMessage } from '../protocol.ts';
 import { createEventLog } from './event-log.ts';
 
 export interface Watcher {
-  /** Sees what was started, too: the words of a command may hold secrets. */
+  /** Operators also receive the started process, whose arguments may contain secrets. */
   readonly isOperator: boolean;
-  /** False = it is not keeping up: it is given the whole again later. */
+  /** Returns false if the watcher lags behind. It then receives the full data again later. */
   send(message: string): boolean;
 }
 
 export interface EventFeed {
-  /**
-   * What `node` has noted, any part of it, again too. Where it names another run than before, what was known is
-   * forgotten.
-   */
+  /** Adds a node's notes, ignoring duplicates. A different run ID clears the log first. */
   take(heard: { readonly node: string; readonly notes: readonly EventNote[]; readonly runId?: string | null }): void;
-  /** To all who watch now; who does no longer is forgotten. */
+  /** Sends pending events to the given watchers, and forgets all others. */
   send(t0SwarmMs: number, watchers: ReadonlyMap<Watcher, unknown>): void;
-  /** All that was told so far, to who just came. */
+  /** Sends all events broadcast so far to a new watcher. */
   give(watcher: Watcher): void;
   clear(): void;
 }
 
-/** Clocks of a swarm differ by milliseconds, and so does T0 from answer to answer. */
+/** T0 varies between responses by the clock differences in the swarm. Smaller changes than this are ignored. */
 const T0_SAME_MS = 500;
 
 export function createEventFeed(): EventFeed {
   const log = createEventLog();
-  /** Have all up to `count`. */
+  /** The watchers that have all events up to `count`. */
   const told = new Set<Watcher>();
   let count = 0;
   let version = 0;
@@ -58,7 +55,7 @@ export function createEventFeed(): EventFeed {
         [count, version, t0Ms] = [0, log.version, t0SwarmMs];
         told.clear();
       }
-      // Pages forget by themselves what was of another run.
+      // Pages clear the events of a previous run themselves.
       if (log.count === 0) return;
       for (const watcher of told) if (!watchers.has(watcher)) told.delete(watcher);
       const fresh = log.count > count ? message(false) : null;

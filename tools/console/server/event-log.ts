@@ -1,24 +1,24 @@
-// What happened in the run that is watched, as the console has heard it: status answers carry the newest notes,
-// timelines older ones, and a new coordinator has a list of its own. One list of all of them, in order, each once. It
-// is bounded: the oldest go first. Pure.
+// Merges the events of the watched run into one ordered list without duplicates. Status responses carry the newest
+// notes, timelines carry older ones, and each new coordinator has its own list. The oldest events are dropped at the
+// limit.
 
 import type { EventNote } from '../../../node/runtime/node-names.ts';
 import { EVENTS_MAX } from '../bounds.ts';
 import type { EventRow } from '../protocol.ts';
 
 export interface EventLog {
-  /** What `node` has noted, any part of it, again too. */
+  /** Adds a node's notes, ignoring duplicates. */
   take(node: string, notes: readonly EventNote[]): void;
-  /** Of T0 the swarm time; rows from the `from`th on, oldest first. */
+  /** Returns the rows from index `from`, oldest first, with times relative to `t0SwarmMs`. */
   rows(t0SwarmMs: number, from?: number): EventRow[];
-  /** Notes so far, also those that were dropped since. */
+  /** Number of notes so far, including dropped ones. */
   readonly count: number;
-  /** Another number = older notes came in between, and what was sent is not the beginning of it any more. */
+  /** Changes when older notes are inserted, so that the rows already sent are no longer a prefix of the list. */
   readonly version: number;
   clear(): void;
 }
 
-/** Two nodes note the same thing at nearly the same time. */
+/** Notes with the same text within this time are duplicates from different nodes. */
 const SAME_MS = 5000;
 
 export function createEventLog(): EventLog {
@@ -27,7 +27,7 @@ export function createEventLog(): EventLog {
   let version = 0;
   let source = '';
   const seen = new Set<number>();
-  /** Where another node's list goes on. */
+  /** After a change of the source node, older notes than this are ignored. */
   let sinceSwarmMs = Number.NEGATIVE_INFINITY;
 
   const isTold = ({ text, atSwarmMs }: EventNote): boolean =>

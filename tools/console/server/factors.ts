@@ -1,6 +1,5 @@
-// What orders to scale have come to, group by group: the factor that was ordered last, and the last one that was not a
-// pause. Both follow from the orders in the swarm's log, so that they are the same on every page and after every
-// reload. Pure.
+// Computes each group's current scale factor and its last non-zero factor from the scale commands in the swarm's log,
+// so that all pages agree, also after a reload.
 
 import type { ScaleOrder } from '../../../node/plan/plan-types.ts';
 import { ordersFor } from '../../../node/plan/shape.ts';

@@ -1,4 +1,4 @@
-// Faults and their types as the page shows them: times from T0, and the words that the terminal has for them. Pure.
+// Converts fault injections and fault types to API rows, with times relative to T0 and the same texts as in the terminal.
 
 import { exampleText } from '../../../node/commands/parts/fault-orders.ts';
 import { byUrgency, deedText, stateOfPlay } from '../../../node/commands/parts/play-view.ts';
@@ -6,7 +6,7 @@ import type { FaultType } from '../../../node/faults/fault.ts';
 import type { Play } from '../../../node/goblin/types.ts';
 import type { FaultRow, FaultTypeRow } from '../protocol.ts';
 
-/** Of each fault, in a state that is sent once a second. */
+/** Maximum number of hosts per fault, to keep the once-per-second state small. */
 const HOSTS_MAX = 12;
 
 export function faultRowOf(play: Play, t0SwarmMs: number): FaultRow {

@@ -1,6 +1,5 @@
-// What the console knows of the run that it watches, kept while the console lasts: the newest state, the whole run by
-// the second, and what it came to. Whoever opens or reloads a page gets it at once, and still gets it when the swarm is
-// gone. One run at a time: another one begins anew.
+// Caches the latest state, the full timeline and the report of the watched run, so that a page gets them immediately
+// when it opens, even after the swarm has exited. It holds one run at a time.
 
 import type { LiveTimeline, RunReport } from '../../../node/runtime/collector.ts';
 import type { StatusView } from '../../../node/runtime/node-status.ts';
@@ -10,23 +9,23 @@ import { mergeTimeline } from './merge-timeline.ts';
 import { stateOf } from './state.ts';
 
 export interface KnownRun {
-  /** The swarm answered. False = another run than before: everything else is forgotten. */
+  /** Stores a status. Returns false, after clearing the cache, if it belongs to a different run. */
   hear(status: StatusView, wallMs: number, isOneMachine: boolean): boolean;
-  /** `isWhole`: all there is, else what is newer. */
+  /** Merges a timeline part, or replaces the timeline if `isWhole` is true. */
   add(part: LiveTimeline, isWhole: boolean): void;
-  /** False = what is known of this run is as good, or this is of another run. */
+  /** Stores a report. Returns false if it belongs to another run or is no more complete than the cached one. */
   conclude(report: RunReport, isOneMachine: boolean): boolean;
-  /** What it came to, for pages; null = not known. */
+  /** Returns the report as a live message, or null if there is none. */
   reportMessage(): LiveMessage | null;
   readonly swarmId: string | null;
   readonly state: LiveState | null;
   readonly report: RunReport | null;
   readonly timeline: LiveTimeline | null;
-  /** A better report of it may still come. */
+  /** Returns whether a more complete report may still arrive. */
   isWanting(): boolean;
-  /** It was ending when it was last heard, or what it came to is known. */
+  /** Returns whether the run has a report or was ending at its last status. */
   isEnding(): boolean;
-  /** Why nothing new comes. `isStarted`: a run was started, and lives. */
+  /** Builds the message for an unreachable swarm. `isStarted` means that a started process is still running. */
   awayMessage(why: string, isStarted: boolean): AwayMessage;
   forget(): void;
 }

@@ -1,12 +1,12 @@
-// The run that this console started last, as one answer for scripts that wait for its end. Its folder appears only when
-// its swarm forms, so until then there is a process and no run.
+// Builds the response for scripts that wait for the run that this console started last. The run folder appears only
+// when the swarm forms, so until then there is a process but no run.
 
 import type { StartedRun } from '../protocol.ts';
 import type { Catapult } from './catapult.ts';
 
-/** `isOperator`: also why nothing came of it; its words may hold secrets. */
+/** Only operators receive the error output, which may contain secrets. */
 export function lastStarted(catapult: Pick<Catapult, 'startedHere' | 'runs'>, isOperator: boolean): StartedRun {
-  // Asked first: a run that ends meanwhile is one that runs, and the next answer has all of it.
+  // Read the process state first: a run that ends in between is reported as running, and the next response is complete.
   const view = catapult.startedHere();
   if (view === null) return { isRunning: false, run: null, complaint: null };
   const run = view.run === null ? null : (catapult.runs().find(({ id }) => id === view.run) ?? null);

@@ -1,6 +1,6 @@
-// Rented machines for Catapult: which clouds there are and what stands in the way of renting there, the words of
-// `launch`, and what a launch would cost and why it would be refused, as `plan --on` and `launch` themselves say it.
-// Nothing here asks a vendor for machines; whether there are credentials is asked at most twice a minute.
+// Cloud launch support for Catapult: the list of providers, the arguments of `launch`, and the cost and problems of a
+// launch as `plan --on` and `launch` compute them. Nothing here provisions instances. Credentials are checked at most
+// twice a minute.
 
 import { INSTANCES_MAX } from '../../../bootstrap/launch-request.ts';
 import { refusedByCost } from '../../../bootstrap/prices.ts';
@@ -17,18 +17,18 @@ import { cloudFiles, loadCloudType } from '../../../node/runtime/cloud-registry.
 import type { CloudRow, CostView, MachinesPlan, MachinesRequest, VendorCost } from '../protocol.ts';
 import { problemView } from './problem-view.ts';
 
-/** Somebody sets credentials and looks again: not later than this. */
+/** How long a credentials check is cached. */
 const KNOWN_MS = 30_000;
 const NAMES_MAX = 64;
 
-/** Opening a cloud looks for credentials, which may take a metadata server's silence. */
+/** Cached, because looking for credentials may wait for a metadata server to time out. */
 const opened = new Map<string, { readonly untilMs: number; readonly problems: Promise<readonly Problem[]> }>();
 
 function problemsOfCloud(name: string): Promise<readonly Problem[]> {
   const known = opened.get(name);
   if (known !== undefined && known.untilMs > monotonicNowMs()) return known.problems;
   const problems = openClouds([name]).then((clouds) => (clouds.ok ? [] : clouds.problems));
-  // Names come from a form.
+  // Limit the cache, because the names are user input.
   if (opened.size >= NAMES_MAX) opened.clear();
   opened.set(name, { untilMs: monotonicNowMs() + KNOWN_MS, problems });
   return problems;
@@ -59,13 +59,13 @@ export async function cloudRows(): Promise<readonly CloudRow[]> {
   );
 }
 
-/** What the form has no field for, and what costs or counts all the same. */
+/** Launch options that the form has no field for, but that affect the plan or its cost. */
 export interface BeyondForm {
   readonly with: readonly string[];
   readonly machinesMax: number;
   readonly seedOn: readonly string[];
   readonly reserveAddresses: boolean;
-  /** The command line, for flags that the record of a start has no field for. */
+  /** The command line, for flags that the start record has no field for. */
   readonly words: readonly string[];
 }
 const NOTHING_BEYOND: BeyondForm = { with: [], machinesMax: INSTANCES_MAX, seedOn: [], reserveAddresses: false, words: [] };
@@ -89,7 +89,7 @@ const flagsOf = (
   reserveAddresses,
 });
 
-/** For `plan`, and with what only `launch` takes. */
+/** Returns the arguments that `plan` and `launch` share. */
 export function planWords({ on, mix, spotSharePercent }: MachinesRequest): readonly string[] {
   const share = mix.length > 0 && spotSharePercent > 0 ? ['--spot-share', String(spotSharePercent)] : [];
   return [...on.flatMap((word) => ['--on', word]), ...mix.flatMap((place) => ['--mix', place]), ...share];
@@ -119,9 +119,7 @@ export interface InstancePlan {
   readonly machines: MachinesPlan;
 }
 
-/**
- * Where the load would be on these machines, and everything that `launch` would refuse them for before it asks anybody.
- */
+/** Places the load on the instances, and returns the cost and all problems that `launch` detects before it contacts a provider. */
 export async function planOnMachines(planned: LaunchedPlan, machines: MachinesRequest, beyond = NOTHING_BEYOND): Promise<InstancePlan> {
   const placed = await placeOnMachines(planned, flagsOf(machines, beyond));
   if (!placed.ok) return { placed: null, machines: { on: [], cost: null, problems: placed.problems.map(problemView) } };
@@ -134,12 +132,14 @@ export async function planOnMachines(planned: LaunchedPlan, machines: MachinesRe
   return { placed: placed.value, machines: { on, cost: costView(cost), problems: problems.map(problemView) } };
 }
 
-/** More than was agreed to is a launch that nobody agreed to. */
+/** Returns a problem unless the launch is free or costs no more than the user accepted. */
 export function disagreement(cost: CostView, agreedUsd: number | undefined): Problem | null {
   const isFree = cost.totalUsd === 0 && cost.missing.length === 0;
   if (isFree || (agreedUsd !== undefined && cost.totalUsd <= agreedUsd + 1e-6)) return null;
-  const about = cost.missing.length > 0 ? 'what nobody here knows' : `about ${cost.totalUsd.toFixed(4)} USD`;
+  const about = cost.missing.length > 0 ? 'an unknown amount' : `about ${cost.totalUsd.toFixed(4)} USD`;
   const message =
-    agreedUsd === undefined ? `this launch costs ${about}, and nobody agreed to it` : `this launch costs ${about}, and less was agreed to`;
-  return { code: 'QUILT_COST_AGREE', message, hint: 'look at the plan again, and agree to what it shows (agreedUsd)' };
+    agreedUsd === undefined
+      ? `this launch costs ${about}, and the cost was not accepted`
+      : `this launch costs ${about}, which is more than was accepted`;
+  return { code: 'QUILT_COST_AGREE', message, hint: 'review the plan again and accept its cost (agreedUsd)' };
 }

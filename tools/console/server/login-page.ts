@@ -1,10 +1,10 @@
-// The only page for browsers that are not logged in: it takes the code from the fragment of its address, which no
-// server sees, hands it in, and goes on to the console. Who has no link types the code, and is told where the next one
-// comes from. Script and style are files of their own, since the policy runs nothing that is written into a page.
+// The login page. It reads the code from the URL fragment, which is never sent to a server, or from a text field,
+// exchanges it for a session and redirects to the console. Script and style are separate files, because the CSP forbids
+// inline code.
 
 const escaped = (text: string): string => text.replace(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
 
-/** `nextLink`: how one gets another, a sentence. */
+/** `nextLink` is a sentence that explains how to get a new link. */
 export const loginPage = (nextLink: string): string => `<!doctype html>
 <html lang="en">
 <head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1"><meta name="color-scheme" content="light dark"><title>Log in · quilt-swarm</title><link rel="icon" href="data:,"><link rel="stylesheet" href="/login.css"><script src="/login.js" defer></script></head>
@@ -43,11 +43,11 @@ async function login(code) {
     const reply = await fetch('/api/v1/login', { method: 'POST', headers, body: JSON.stringify({ code }) });
     if (reply.ok) return location.replace('/');
     const { code: why, message, hint } = await reply.json();
-    // How one gets the next link stands below.
+    // The page already explains how to get a new link.
     const text = why === 'QUILT_CONSOLE_CODE' || !hint ? message : message + ': ' + hint;
     answer.textContent = text.charAt(0).toUpperCase() + text.slice(1);
   } catch {
-    answer.textContent = 'The console does not answer.';
+    answer.textContent = 'The console does not respond.';
   }
 }
 document.querySelector('#login').addEventListener('submit', (event) => {
@@ -56,11 +56,11 @@ document.querySelector('#login').addEventListener('submit', (event) => {
 });
 function takeCode() {
   const code = location.hash.slice(1);
-  // Not kept in the browser's history.
+  // Keep the code out of the browser history.
   history.replaceState(null, '', '/login');
   if (code !== '') login(code);
 }
 takeCode();
-// The next link, opened where the last one was refused.
+// Handle a new link that is opened in the same tab.
 addEventListener('hashchange', takeCode);
 `;

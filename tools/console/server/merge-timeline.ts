@@ -1,18 +1,17 @@
-// Puts a newer part of a run by the second onto what is known of it, so that the whole is still there when the swarm is
-// not. Parts reach to the newest point; where they overlap the newer one counts, because windows come late. Columns are
-// found by being lists, so a column that nodes learn to send needs nothing here. Pure but for changing `whole`, which
-// is the caller's own.
+// Merges a newer part into the cached timeline, so that the full timeline outlives the swarm. Where they overlap, the
+// newer part wins, because windows can arrive late. Every array field is treated as a column, so new columns need no
+// change here.
 
 import type { LiveTimeline } from '../../../node/runtime/collector.ts';
 
 type Cell = number | null;
 type Row = Readonly<Record<string, unknown>>;
 
-/** What of a row is a column: everything that is a list. */
+/** Returns the array fields of a row. */
 const columnsOf = (row: Row): [name: string, cells: Cell[]][] =>
   Object.entries(row).flatMap(([name, cells]): [string, Cell[]][] => (Array.isArray(cells) ? [[name, cells as Cell[]]] : []));
 
-/** Rows of one table, joined by `nameOf`; where one was silent it has `empty`. */
+/** Merges the rows of a table by `nameOf`, and fills missing cells with `empty`. */
 function mergeRows<T extends object>(
   rows: T[],
   added: readonly T[],
@@ -41,7 +40,7 @@ interface Tables {
   readonly causes: object[];
 }
 
-/** `part` must have the same step. Points of `whole` from its first point on are replaced. */
+/** Modifies `whole` in place, replacing its points from the first point of `part` on. Both must have the same step. */
 export function mergeTimeline(whole: LiveTimeline, part: LiveTimeline): void {
   const { atMs, groups, metrics, overall, causes } = { overall: [], causes: [], ...whole.timeline } as unknown as Tables;
   Object.assign(whole.timeline, { overall, causes });

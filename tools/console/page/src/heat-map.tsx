@@ -1,5 +1,5 @@
-// The heat map of a metric's latency: time to the right, latency upwards, darker where more answers were. Drawn on a
-// canvas that lines up with the charts; under the pointer the counts of the moment, and a table behind it.
+// The latency heat map of a metric: time on the x axis, latency on the y axis, and sample count as intensity. It is
+// drawn on a canvas aligned with the charts, shows the counts under the pointer, and has a data table.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { GUTTER, PADDING_RIGHT } from './chart.tsx';
@@ -15,7 +15,7 @@ import { tone } from './theme.ts';
 const HEIGHT = 168;
 const BOTTOM = 26;
 const TOP = 10;
-/** Narrower columns cannot be told apart. */
+/** Minimum column width that is still distinguishable. */
 const COLUMN_PX = 3;
 
 function pictureOf(metric: string, group: string, columns: number): { picture: HeatPicture; boundsMs: readonly number[] } | null {
@@ -87,7 +87,7 @@ function paintAxes(
     context.fillText(formatClock(ms), plot.left + ((ms - fromMs) / (toMs - fromMs)) * plot.width, plot.top + plot.height + 15);
 }
 
-/** `group`: one, or `ALL`. */
+/** `group` is a group name or `ALL`. */
 export function HeatChart({ metric, group, title }: { metric: string; group: string; title: string }) {
   const place = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
@@ -112,7 +112,7 @@ export function HeatChart({ metric, group, title }: { metric: string; group: str
     <figure class="chart card">
       <figcaption>
         <h3>{shown(title)}</h3>
-        <p class="dim told">{told === '' ? `${group === ALL ? 'all groups' : shown(group)}; stronger = more` : told}</p>
+        <p class="dim told">{told === '' ? `${group === ALL ? 'all groups' : shown(group)}; stronger color = more samples` : told}</p>
       </figcaption>
       <div
         class="plot"
@@ -120,7 +120,7 @@ export function HeatChart({ metric, group, title }: { metric: string; group: str
         tabIndex={0}
         role="group"
         aria-roledescription="heat map"
-        aria-label={`${shown(title)}; arrows move, plus and minus zoom, End follows`}
+        aria-label={`${shown(title)}; arrow keys pan, plus and minus zoom, End follows the run`}
         onKeyDown={onKeyDown}
       >
         <canvas
@@ -128,7 +128,7 @@ export function HeatChart({ metric, group, title }: { metric: string; group: str
           ref={canvas}
           onPointerDown={onPointerMove}
           onPointerMove={onPointerMove}
-          // A finger that is lifted leaves, and has still to be told something.
+          // Lifting a finger also fires pointerleave, so keep the readout for touch input.
           onPointerLeave={(event) => event.pointerType !== 'touch' && setTold('')}
         />
       </div>

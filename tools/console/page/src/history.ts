@@ -1,7 +1,7 @@
-// The run by the second as the page holds it: one Float32Array a column (seven digits are enough for a picture; times
-// have all), all of the same capacity, which grows by half when it is full. A second appends one number to each column
-// and copies nothing; views are subarrays. NaN = nothing recorded. Points may be sent again, late or in between; those
-// of the same `atMs` are put over the old ones.
+// The page's store of the run's time series. Each column is a Float32Array, whose precision is enough for charts; times
+// use Float64Array. All columns have the same capacity, which grows by half when full, so appending a point copies
+// nothing. NaN means that nothing was recorded. Points may arrive late or repeatedly, and replace those with the same
+// `atMs`.
 
 import type { HostFigure } from '../../../../node/report/impact/types.ts';
 import type { HeatMap, TimelineMessage } from '../../protocol.ts';
@@ -19,7 +19,7 @@ const metricColumns = ['perS', 'p50', 'p95', 'p99', 'max', 'share'] as const;
 export const loadKey = (group: string, column: LoadColumn): string => ['load', group, column].join(SEPARATOR);
 export const metricKey = (metric: string, group: string, column: MetricColumn): string => ['metric', metric, group, column].join(SEPARATOR);
 
-/** The group under which percentiles, shares and heat maps of all groups are. */
+/** The pseudo-group that holds the percentiles, ratios and heat maps of all groups. */
 export const ALL = '*';
 
 export interface CauseSeries {
@@ -40,14 +40,14 @@ export interface MetricSeries {
 
 interface Heat {
   readonly boundsMs: readonly number[];
-  /** Row after row: counts of all bands of a point. */
+  /** Bucket counts in row-major order, one row per point. */
   counts: Float32Array;
 }
 
 export class History {
   length = 0;
   stepMs = 1000;
-  /** Grows with each change: who has drawn this version needs not draw again. */
+  /** Incremented on every change, so that callers can skip redundant redraws. */
   version = 0;
   #times = new Float64Array(CAPACITY_FIRST);
   readonly #columns = new Map<string, Float32Array>();
@@ -81,7 +81,7 @@ export class History {
     return [...this.#hosts.values()];
   }
 
-  /** Groups that have a heat map of this metric. */
+  /** Returns the groups that have a heat map of this metric. */
   heatGroups(metric: string): string[] {
     const all = [...this.#heats.keys()].filter((key) => key.startsWith(metric + SEPARATOR));
     return all.map((key) => key.slice(metric.length + 1)).filter((group) => group !== ALL);
@@ -94,12 +94,12 @@ export class History {
     return bytes;
   }
 
-  /** A view, valid until the next change. */
+  /** Returns a view that is valid until the next change. */
   column(key: string): Float32Array | null {
     return this.#columns.get(key)?.subarray(0, this.length) ?? null;
   }
 
-  /** Counts of all points, `bands` for each; a view, valid until the next change. */
+  /** Returns `bands` counts per point, as a view that is valid until the next change. */
   heat(metric: string, group = ALL): { boundsMs: readonly number[]; bands: number; counts: Float32Array } | null {
     const heat = this.#heats.get(metric + SEPARATOR + group) ?? (group === ALL ? this.#onlyHeat(metric) : undefined);
     if (heat === undefined) return null;
@@ -121,7 +121,7 @@ export class History {
     this.version += 1;
   }
 
-  /** Last point that is not after `atMs`; -1 = before all. */
+  /** Returns the index of the last point at or before `atMs`, or -1 if there is none. */
   indexAt(atMs: number): number {
     let low = 0;
     let high = this.length;
@@ -135,7 +135,7 @@ export class History {
 
   #write(timeline: TimelineMessage['timeline'], heats: readonly HeatMap[]): void {
     this.stepMs = timeline.stepMs;
-    // The whole of a long run at once: one step, and not one after the other.
+    // Allocate once for the initial timeline of a long run, instead of growing repeatedly.
     if (this.length === 0 && timeline.atMs.length > this.#times.length) this.#grow(Math.ceil(timeline.atMs.length * ROOM));
     const indexes = timeline.atMs.map((atMs) => this.#place(atMs));
     const put = (key: string, values: readonly (number | null)[] | undefined): void => {
@@ -161,7 +161,7 @@ export class History {
     this.#writeHeats(heats, indexes);
   }
 
-  /** What is not told had no errors, and that is known. */
+  /** A cause that is absent from a message had no errors, so its values are zero rather than NaN. */
   #writeCauses(causes: NonNullable<TimelineMessage['timeline']['causes']>, indexes: readonly number[]): void {
     for (const { side, group, cause } of causes) {
       const key = causeKey({ side, group, cause });
@@ -192,7 +192,7 @@ export class History {
     for (const metric of new Set(heats.map((heat) => heat.metric))) this.#sumHeats(metric, indexes);
   }
 
-  /** Of all groups, where there are several: what is drawn most often is not added up at each drawing. */
+  /** Precomputes the sum over all groups, because that heat map is drawn most often. */
   #sumHeats(metric: string, indexes: readonly number[]): void {
     const parts = this.heatGroups(metric).flatMap((group) => this.#heats.get(metric + SEPARATOR + group) ?? []);
     const [first] = parts;
@@ -213,7 +213,7 @@ export class History {
     return only === undefined ? undefined : this.#heats.get(metric + SEPARATOR + only);
   }
 
-  /** Index of the point of this moment, made where it is missing. */
+  /** Returns the index of the point at this time, inserting it if necessary. */
   #place(atMs: number): number {
     const before = this.indexAt(atMs);
     if (before >= 0 && this.#times[before] === atMs) return before;
@@ -225,7 +225,7 @@ export class History {
     return index;
   }
 
-  /** Makes room for a point in between: rare, when a window came late. */
+  /** Makes room for a point in the middle, which is needed only when a window arrives late. */
   #shift(index: number): void {
     this.#times.copyWithin(index + 1, index, this.length);
     for (const column of this.#columns.values()) {
@@ -239,7 +239,7 @@ export class History {
     }
   }
 
-  /** Room for so many points; what is added is empty. */
+  /** Grows all columns to this capacity. The new points are empty. */
   #grow(capacity: number): void {
     const times = new Float64Array(capacity).fill(Number.NaN);
     times.set(this.#times);

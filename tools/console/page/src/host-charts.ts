@@ -1,6 +1,6 @@
-// The charts of the hosts under test: one for each metric of the scouts, with a line for each host, process or log. Of
-// more lines than can be told apart, those that moved most are drawn: a host that fell silent matters as much as one
-// that ran hot. What was zero all the time gets no chart.
+// The charts of the hosts under test: one per scout metric, with a line per host, process or log. If there are too many
+// lines, those with the largest range are drawn, because a host that went idle matters as much as an overloaded one.
+// Metrics that are always zero get no chart.
 
 import type { HostFigure } from '../../../../node/report/impact/types.ts';
 import type { ChartInit } from './chart-init.ts';
@@ -9,11 +9,11 @@ import { ALL, type History, hostKey } from './history.ts';
 import { formatUnit } from './text.ts';
 
 const TITLES: Readonly<Record<string, string>> = {
-  host_cpu: 'Processor',
+  host_cpu: 'CPU',
   host_memory: 'Memory',
   host_pressure: 'Highest pressure',
-  host_cgroup_cpu: 'Processor limit of the container',
-  host_cgroup_memory: 'Memory limit of the container',
+  host_cgroup_cpu: 'Container CPU limit usage',
+  host_cgroup_memory: 'Container memory limit usage',
   host_disk_busy: 'Busiest disk',
   host_disk_used: 'Fullest file system',
   host_net_in: 'Received, bit/s',
@@ -38,7 +38,7 @@ function extentOf(history: History, figure: HostFigure): { readonly high: number
   return { high, swing: Math.max(0, high - low) };
 }
 
-/** Series of exporters have nothing in common, so each gets a chart. */
+/** The series of exporters are unrelated to each other, so each gets its own chart. */
 const titleOf = ({ metric, service, kind }: HostFigure): string => TITLES[metric] ?? `${service}${kind === 'counter' ? ' per second' : ''}`;
 const labelOf = ({ metric, host, service }: HostFigure): string => (metric in TITLES ? `${host} ${service}`.trimEnd() : host);
 
@@ -52,12 +52,12 @@ export function hostCharts(history: History, host: string): ChartInit[] {
       .sort((left, right) => right.swing - left.swing)
       .slice(0, tones.length)
       .map((figure) => ({ label: labelOf(figure), read: () => history.column(hostKey(figure)) }))
-      // By name, so that lines keep their colours.
+      // Sort by name, so that lines keep their colors.
       .sort((left, right) => (left.label < right.label ? -1 : 1))
       .map((line, index) => ({ ...line, tone: tones[index] ?? 'dim' }));
     return [
       {
-        title: lines.length < all.length ? `${title}: the ${lines.length} of ${all.length} that moved most` : title,
+        title: lines.length < all.length ? `${title}: the ${lines.length} of ${all.length} that vary most` : title,
         // The axis has no room for "bit/s".
         format: (value) => formatUnit(value, unit === 'bps' ? 'count' : unit),
         ...(unit === 'percent' ? { range: [0, 1] } : {}),

@@ -1,4 +1,4 @@
-// The list of what happened, newest first: every note by its kind, also those that are no marks over the charts.
+// The event list, newest first. It includes events that are not drawn as chart annotations.
 
 import { useState } from 'preact/hooks';
 import type { EventRow } from '../../protocol.ts';

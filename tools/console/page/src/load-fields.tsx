@@ -1,14 +1,14 @@
-// How many people, and how long: for any scenario, without touching its text. Groups keep their shares and their
-// shapes. A field that is left empty is as the scenario has it.
+// Form fields that override the total load of any scenario without editing its text. Groups keep their proportions and
+// load shapes. An empty field keeps the scenario's value.
 
 import { useRef } from 'preact/hooks';
 import type { PlanView } from '../../protocol.ts';
 import { asWritten, type LoadForm, plannedTexts, readLoad } from './load-form.ts';
 
 const fields: ReadonlyArray<readonly [keyof LoadForm, string, string]> = [
-  ['endpoints', 'Virtual users', 'A whole number, from 1'],
-  ['rate', 'Arrivals a second', 'A number above 0'],
-  ['length', 'Duration', 'Such as 30s, 10m or 2h'],
+  ['endpoints', 'Virtual users', 'Enter a whole number of at least 1'],
+  ['rate', 'Arrivals per second', 'Enter a number above 0'],
+  ['length', 'Duration', 'Enter a duration such as 30s, 10m or 2h'],
 ];
 
 interface LoadFieldsInit {
@@ -24,7 +24,7 @@ export function LoadFields({ plan, load, onLoad }: LoadFieldsInit) {
   const rows = fields.filter(([name]) => known.current[name] !== null || load[name] !== null);
   if (rows.length === 0) return null;
   return (
-    <form class="values-form load-form" aria-label="The load" onSubmit={(event) => event.preventDefault()}>
+    <form class="values-form load-form" aria-label="Total load" onSubmit={(event) => event.preventDefault()}>
       {rows.map(([name, title, hint]) => (
         <label key={name}>
           <span>{title}</span>

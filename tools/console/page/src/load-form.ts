@@ -1,5 +1,4 @@
-// The load as a whole, as the form beside a scenario has it: texts, and what they mean. What is null is as the scenario
-// has it. Pure.
+// Parses and formats the fields of the total load form. A null field keeps the scenario's value.
 
 import { formatDuration, parseDuration } from '../../../../node/base/duration.ts';
 import type { PlanView, TotalRequest } from '../../protocol.ts';
@@ -18,13 +17,13 @@ const ENDPOINTS_MAX = 10_000_000;
 const RATE_MAX = 1_000_000;
 export const MINUTE_MS = 60_000;
 
-/** Null: it is no number of people. */
+/** Parses a number of virtual users. Returns null if it is invalid. */
 export function peopleIn(text: string): number | null {
   const count = Number(text);
   return Number.isInteger(count) && count >= 1 && count <= ENDPOINTS_MAX ? count : null;
 }
 
-/** A number alone is minutes. */
+/** Parses a duration. A bare number means minutes. */
 function lengthOf(text: string): number | null {
   const minutes = Number(text);
   const ms = Number.isFinite(minutes) ? minutes * MINUTE_MS : parseDuration(text);
@@ -32,9 +31,9 @@ function lengthOf(text: string): number | null {
 }
 
 export interface ReadLoad {
-  /** Left out: as the scenario has it. */
+  /** Absent if no field overrides the scenario. */
   readonly total?: TotalRequest;
-  /** Fields that mean nothing. */
+  /** The fields with invalid values. */
   readonly wrong: readonly (keyof LoadForm)[];
 }
 
@@ -57,7 +56,7 @@ export function readLoad(form: LoadForm): ReadLoad {
   return Object.keys(total).length === 0 ? { wrong } : { total, wrong };
 }
 
-/** A request as the form shows it. */
+/** Converts a request to form values. */
 export const loadOf = ({ endpoints, rate, forMs }: TotalRequest = {}): LoadForm => ({
   endpoints: endpoints === undefined ? null : String(endpoints),
   rate: rate === undefined ? null : String(rate),
@@ -66,7 +65,7 @@ export const loadOf = ({ endpoints, rate, forMs }: TotalRequest = {}): LoadForm 
 
 const rounded = (value: number): string => String(Number(value.toPrecision(6)));
 
-/** What each field has while nobody wrote into it; null = the scenario has no such load. */
+/** Returns the default text of each field, or null if the scenario has no such load. */
 export const plannedTexts = ({ endpoints, rate, forMs }: PlannedTotal): LoadForm => ({
   endpoints: endpoints === null ? null : rounded(endpoints),
   rate: rate === null ? null : rounded(rate),

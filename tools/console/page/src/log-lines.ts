@@ -1,11 +1,11 @@
-// A line of a node's log, taken apart: pino writes one JSON object a line. What is none is shown as it is. Pure.
+// Parses a line of a node's log, which pino writes as one JSON object. Other lines are shown unchanged.
 
 export interface LogLine {
-  /** Of the day, UTC, to the millisecond; '' = none. */
+  /** Time of day in UTC, with milliseconds. Empty if missing. */
   readonly time: string;
   readonly level: 'debug' | 'info' | 'warn' | 'error';
   readonly message: string;
-  /** Everything else that was logged with it, as JSON; '' = nothing. */
+  /** All other fields as JSON. Empty if there are none. */
   readonly rest: string;
 }
 
@@ -17,7 +17,7 @@ export function logLine(line: string): LogLine {
   try {
     value = JSON.parse(line);
   } catch {
-    // Cut where it was too long, or no line of ours.
+    // The line was truncated, or is not JSON.
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return { time: '', level: 'info', message: line, rest: '' };
   const { time, level, msg, pid: _pid, node: _node, ...rest } = value as Record<string, unknown>;

@@ -1,5 +1,5 @@
-// The last lines of one node's log, asked for every two seconds while they are looked at and the run goes on. A node
-// that no longer answers keeps on the page what it said last.
+// Shows the last lines of a node's log, polled every two seconds while the run is in progress. The lines stay visible
+// if the node stops responding.
 
 import { useEffect, useState } from 'preact/hooks';
 import { words } from '../../../../node/base/shell-words.ts';
@@ -50,13 +50,13 @@ export function LogView({ node: { node, name }, isOver, onClose }: { node: NodeR
     <Card title={`Log of ${shown(name)}`} id="log" class="log" aside={aside}>
       {isOver && (
         <p class="dim">
-          The run is over, and nothing more is asked for.{' '}
-          {lines === null ? 'No line of this node came here' : 'These lines are the last that came'}; the whole is in node.log of its data
-          folder.
+          The run has ended, so the log is no longer updated.{' '}
+          {lines === null ? 'No lines were received from this node' : 'These are the last lines received'}; the full log is node.log in the
+          node's data folder.
         </p>
       )}
       {error !== null && !isOver && <Trouble error={error} />}
-      {lines?.length === 0 && <p class="dim">It logged nothing yet.</p>}
+      {lines?.length === 0 && <p class="dim">The log is empty so far.</p>}
       {lines !== null && lines.length > 0 && (
         <ol class="log-lines scroll tall" tabIndex={0} aria-label={`Log of ${shown(name)}, newest first`}>
           {[...lines].reverse().map((line, index) => {

@@ -1,5 +1,5 @@
-// Where a run takes place: N nodes of this computer, machines that are named vendor by vendor, or the cheapest of some
-// places. What it costs and why it would be refused is in the plan beside it.
+// The form that selects where a run executes: local nodes, specific cloud instances, or the cheapest mix in given
+// regions. The plan next to it shows the cost and any problems.
 
 import { useEffect, useState } from 'preact/hooks';
 import { NODES_MAX, PLACEMENTS_MAX } from '../../bounds.ts';
@@ -18,12 +18,12 @@ const choices: ReadonlyArray<readonly [Where, string]> = [
 interface MachinesInit {
   readonly machines: Machines;
   readonly nodes: number;
-  /** Told what changes, not what all of it is: two changes may come before the next look. */
+  /** Takes an updater function, because two changes may occur before the next render. */
   readonly onMachines: (change: (now: Machines) => Machines) => void;
   readonly onNodes: (nodes: number) => void;
 }
 
-/** Asked when somebody first wants other machines: it loads every vendor's library. */
+/** Fetches the providers only when they are first needed, because the server must load every provider's SDK. */
 function useClouds(isWanted: boolean): { clouds: readonly CloudRow[]; error: unknown } {
   const [found, setFound] = useState<{ clouds: readonly CloudRow[]; error: unknown }>({ clouds: [], error: null });
   useEffect(() => {
@@ -36,7 +36,7 @@ function useClouds(isWanted: boolean): { clouds: readonly CloudRow[]; error: unk
   return found;
 }
 
-/** Something that can be ordered there, to be changed. */
+/** Returns a valid default row for a provider. */
 function firstAt(cloud: CloudRow | undefined): Placement {
   const { region, machineTypes } = cloud?.regions[0] ?? { region: 'here', machineTypes: ['c1'] };
   const isKnown = cloud === undefined || cloud.name === 'local' || cloud.regions.length > 0;
@@ -70,7 +70,7 @@ export function MachinesForm({ machines, nodes, onMachines, onNodes }: MachinesI
         <>
           {rows.map((row, index) => (
             <Row
-              // Rows have no name: their place is what they are
+              // Rows have no ID, so the index is the key.
               key={index}
               row={row}
               clouds={priced}
@@ -85,7 +85,7 @@ export function MachinesForm({ machines, nodes, onMachines, onNodes }: MachinesI
               disabled={rows.length >= PLACEMENTS_MAX || priced.length === 0}
               onClick={() => setRows((now) => [...now, firstAt(priced[0])])}
             >
-              {where === 'mix' ? 'Another place' : 'More machines'}
+              {where === 'mix' ? 'Add region' : 'Add instances'}
             </button>
           </div>
           <LaunchFields machines={machines} onMachines={onMachines} />
@@ -146,10 +146,10 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowInit) {
         </select>
       </label>
       {text('Region', row.region, regions, (region) => ({ ...row, region }))}
-      {!isMix && text('Machine type', row.machineType, types, (machineType) => ({ ...row, machineType }))}
+      {!isMix && text('Instance type', row.machineType, types, (machineType) => ({ ...row, machineType }))}
       {!isMix && (
         <label>
-          <span>Machines</span>
+          <span>Instances</span>
           <input type="number" min={1} value={row.count} onInput={(event) => onChange({ ...row, count: event.currentTarget.value })} />
         </label>
       )}
@@ -180,7 +180,7 @@ function Row({ row, clouds, isMix, onChange, onRemove }: RowInit) {
   );
 }
 
-/** A word with suggestions: what is not among them is taken too. */
+/** A text field with suggestions, which also accepts other values. */
 function Field({
   name,
   value,
@@ -220,7 +220,7 @@ function LaunchFields({ machines, onMachines }: Pick<MachinesInit, 'machines' | 
     <div class="values-form">
       {isFar && (
         <label>
-          <span>This computer, as they reach it</span>
+          <span>Public address of this computer</span>
           <input
             type="text"
             value={host}
@@ -232,7 +232,7 @@ function LaunchFields({ machines, onMachines }: Pick<MachinesInit, 'machines' | 
         </label>
       )}
       <label>
-        <span>Cost at most, USD</span>
+        <span>Cost limit, USD</span>
         <input
           type="number"
           min={0}
@@ -244,7 +244,7 @@ function LaunchFields({ machines, onMachines }: Pick<MachinesInit, 'machines' | 
       </label>
       {where === 'mix' && (
         <label>
-          <span>Spot at most, % of the cores</span>
+          <span>Spot limit, % of cores</span>
           <input
             type="number"
             min={0}

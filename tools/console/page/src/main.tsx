@@ -1,5 +1,4 @@
-// Entry of the page: the look before anything is drawn, then the page, which asks who is looking, and the line to the
-// console.
+// The page's entry point: applies the theme before the first paint, renders the app and connects to the console.
 
 import { render } from 'preact';
 import 'uplot/dist/uPlot.min.css';

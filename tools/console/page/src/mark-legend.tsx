@@ -1,5 +1,4 @@
-// What the marks over the charts mean: a legend of the kinds that there are, and all of them as a table for who does
-// not see the bands or wants their length.
+// The legend of the chart annotations, and an accessible table that lists them with their durations.
 
 import { useState } from 'preact/hooks';
 import { kindNames, lengthOf, type Mark, markKinds } from './marks.ts';
@@ -16,7 +15,7 @@ export function MarkLegend() {
   if (kinds.length === 0) return null;
   return (
     <div class="marks">
-      <ul class="mark-legend" aria-label="Marks over the charts">
+      <ul class="mark-legend" aria-label="Chart annotations">
         {kinds.map((kind) => (
           <li key={kind} class={`mark-${kind}`}>
             {kindNames[kind]}
@@ -36,16 +35,16 @@ function MarkTable({ marks }: { marks: readonly Mark[] }) {
   const newest = [...marks].reverse();
   const rows = isAll ? newest : newest.slice(0, ROWS_FIRST);
   return (
-    <div class="scroll tall" tabIndex={0} role="region" aria-label="Marks over the charts, newest first">
+    <div class="scroll tall" tabIndex={0} role="region" aria-label="Chart annotations, newest first">
       <table>
-        <caption class="hidden">What lasted, and what was a moment, newest first</caption>
+        <caption class="hidden">Events and their durations, newest first</caption>
         <thead>
           <tr>
             <th scope="col">Kind</th>
             <th scope="col">From</th>
             <th scope="col">To</th>
-            <th scope="col">Length</th>
-            <th scope="col">What</th>
+            <th scope="col">Duration</th>
+            <th scope="col">Event</th>
           </tr>
         </thead>
         <tbody>

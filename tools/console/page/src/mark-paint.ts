@@ -1,6 +1,5 @@
-// Events drawn over a picture of time: a line for a moment, a band for what lasted, and at the top a lane for each
-// kind, so that bands over one another can be told apart. The same for charts and the heat map, so that the eye can go
-// down the page.
+// Draws annotations on charts and heat maps: a line for an instantaneous event and a band for a time span. Each kind
+// has its own lane at the top, so that overlapping bands can be distinguished.
 
 import { isMoment, type MarkKind, markKinds } from './marks.ts';
 import { chartWindow, currentMarks } from './model.ts';
@@ -16,7 +15,7 @@ const toneOf: Readonly<Record<MarkKind, string>> = {
   leave: 'mark-leave',
 };
 
-/** Lines closer than this are one line: a storm of moves is no wall. */
+/** Lines closer than this are merged, so that a burst of events does not cover the chart. */
 const APART_PX = 3;
 const LANE_PX = 4;
 
@@ -27,7 +26,7 @@ export interface Box {
   readonly height: number;
 }
 
-/** In device pixels, as the canvas has them. */
+/** All coordinates are in device pixels. */
 export function paintMarks(canvas: CanvasRenderingContext2D, box: Box, fromMs: number, toMs: number, ratio: number): void {
   const xOf = (ms: number): number => box.left + ((ms - fromMs) / (toMs - fromMs)) * box.width;
   const lastOf = new Map<MarkKind, number>();

@@ -1,45 +1,41 @@
-// What lasted in the run, and what was a moment of it, as marks over the charts: elections, losses, moves of load,
-// faults, broken thresholds, orders. Notes of nodes say themselves of what kind they are and what of them belongs
-// together (node/report/notes.ts). Pure.
+// Derives the chart annotations from the events of a run: elections, node losses, shard moves, faults, threshold
+// breaches and operator commands. The events carry their kind and time spans (node/report/notes.ts).
 
 import { type Band, bandsOf, type NoteKind, type NoteRow } from '../../../../node/report/notes.ts';
 import type { ThresholdResult } from '../../../../node/report/summary-types.ts';
 import type { EventRow } from '../../protocol.ts';
 import { formatMs } from './text.ts';
 
-/** Drawn over the charts, in the order of their lanes; joins and phases are in the list of events only. */
+/** The kinds that are drawn, in lane order. Joins and phases appear only in the event list. */
 export const markKinds = ['election', 'loss', 'move', 'fault', 'threshold', 'scale', 'leave'] as const satisfies readonly NoteKind[];
 export type MarkKind = (typeof markKinds)[number];
 
 export type Mark = Omit<Band, 'kind'> & { readonly kind: MarkKind };
 
-/** In the event list too, where a note of any kind may stand. */
+/** Display names of all kinds, also used by the event list. */
 export const kindNames: Readonly<Record<NoteKind, string>> = {
   election: 'Election',
   loss: 'Loss',
   move: 'Move',
   fault: 'Fault',
   threshold: 'Threshold',
-  scale: 'Order',
+  scale: 'Scale',
   leave: 'Leave',
   phase: 'Phase',
   join: 'Join',
-  trouble: 'Trouble',
+  trouble: 'Problem',
 };
 
-/**
- * On one machine nobody asks who coordinates, in which term, and who has which shard: of that only what went wrong is
- * news.
- */
+/** Removes routine election and shard events, which are irrelevant for a run on one machine. */
 export const ofOneMachine = <Row extends NoteRow & Pick<EventRow, 'level'>>(rows: readonly Row[]): readonly Row[] =>
   rows.filter(({ kind, level }) => level !== 'info' || (kind !== 'election' && kind !== 'move'));
 
 const drawn: ReadonlySet<NoteKind> = new Set(markKinds);
 
-/** A threshold is noted as met again after so long (node/report/breaches.ts), and never where the run ends before. */
+/** A threshold is reported as met again after this delay (node/report/breaches.ts), so not at all if the run ends first. */
 const MET_MS = 5000;
 
-/** How the run's thresholds stood at a moment: what is met then lasts no longer, whatever was noted. */
+/** The state of the thresholds at a point in time. A threshold that is met closes its breach annotation, even without an event. */
 export interface Standing {
   readonly thresholds: readonly Pick<ThresholdResult, 'selector' | 'expression' | 'state'>[];
   readonly atMs: number;
@@ -48,7 +44,7 @@ export interface Standing {
 function endOfMet({ thresholds, atMs }: Standing): EventRow {
   const met = thresholds.filter(({ state }) => state === 'pass');
   const spans = met.map(({ selector, expression }) => ({ kind: 'threshold', key: `${selector} ${expression}`, is: 'end' }) as const);
-  // Of another kind than its marks: where nothing is open it is nothing.
+  // The event's kind differs from that of its spans, so it has no effect if no span is open.
   return { atMs: atMs - MET_MS, level: 'info', kind: 'phase', text: '', spans };
 }
 
@@ -60,13 +56,13 @@ export const marksOf = (events: readonly EventRow[], standing?: Standing): Mark[
 
 export const isMoment = ({ fromMs, toMs }: Pick<Mark, 'fromMs' | 'toMs'>): boolean => toMs === fromMs;
 
-/** How long it lasted, or that it lasts. */
+/** Formats the duration of an annotation. */
 export const lengthOf = ({ fromMs, toMs }: Mark, nowMs: number): string => {
-  if (toMs === null) return `${formatMs(Math.max(0, nowMs - fromMs))}, lasting`;
+  if (toMs === null) return `${formatMs(Math.max(0, nowMs - fromMs))}, ongoing`;
   return toMs === fromMs ? '' : formatMs(toMs - fromMs);
 };
 
-/** What was going on at a moment, or within `nearMs` of it where it was a moment itself. */
+/** Returns the annotations that cover a time, and instantaneous ones within `nearMs` of it. */
 export const marksAt = (marks: readonly Mark[], atMs: number, nearMs: number): Mark[] =>
   marks.filter((mark) => {
     const nearby = isMoment(mark) ? nearMs : 0;

@@ -1,6 +1,5 @@
-// All that the page knows, in one place: who is looking, the state of the swarm, the run by the second, and how the
-// line to the console is. Components read it with `useModel`; charts listen to the history themselves, because a chart
-// is not drawn by Preact.
+// The page's global state: session, swarm state, events, report and connection status. Components read it with
+// `useModel`. Charts subscribe to the timeline store directly, because Preact does not draw them.
 
 import { useEffect, useState } from 'preact/hooks';
 import type { Summary } from '../../../../node/report/summary-types.ts';
@@ -15,7 +14,7 @@ export { chartWindow, currentMarks, history } from './charted-run.ts';
 export type Line =
   | { readonly is: 'connecting' }
   | { readonly is: 'open' }
-  /** The console answers, the swarm does not. */
+  /** The console responds, but the swarm does not. */
   | (Omit<AwayMessage, 'type'> & { readonly is: 'away' })
   | { readonly is: 'lost'; readonly retryMs: number };
 
@@ -25,11 +24,11 @@ export interface Model {
   readonly events: readonly EventRow[];
   readonly report: Summary | null;
   readonly line: Line;
-  /** What the console started last. */
+  /** The most recently started process. */
   readonly started: StartedView | null;
-  /** What the page showed, and was going on, when another run took its place; null = nothing. */
+  /** The run that was still in progress when another run replaced it on the page, if any. */
   readonly left: { readonly runId: string; readonly scenario: string } | null;
-  /** What is looked at instead of the run that is watched, in a word for the browser's tab; null = nothing. */
+  /** A label for the browser tab while the user views something other than the watched run. */
   readonly reading: string | null;
 }
 
@@ -62,7 +61,7 @@ export function useModel(): Model {
   return model;
 }
 
-/** What came as a whole since a state or a report said of which run it is: the next of these says whose that is. */
+/** Records whether a full timeline or event list has arrived that no state or report has yet attributed to a run. */
 const unnamed = { hasSeconds: false, hasEvents: false };
 
 function nameIt(): void {
@@ -70,28 +69,28 @@ function nameIt(): void {
   unnamed.hasEvents = false;
 }
 
-/** A line is there anew, perhaps to a console that watches another run by now. */
+/** Handles a new connection. The console may be watching a different run than before. */
 export function beginLine(): void {
   nameIt();
   change({ line: { is: 'open' } });
 }
 
-/** Somebody asked for another run: that is no surprise. */
+/** Handles a switch of runs that the user requested, which needs no notice. */
 export function leaveRun(): void {
   forgetRun();
   change({ line: { is: 'connecting' }, left: null, started: null });
 }
 
-/** What the page leaves when it shows another run from now on. */
+/** Returns the run to mention in the notice when the page switches to another run. */
 function leaving(): Model['left'] {
   const { live, report, line, left } = model;
-  // Nothing has come since it left the one before.
+  // No data has arrived since the previous switch.
   if (live === null && report === null) return left;
   const isOver = report !== null || live?.board.phase === 'sealed' || (line.is === 'away' && line.isOver);
   return live === null || live.runId === null || isOver ? null : { runId: live.runId, scenario: live.scenario };
 }
 
-/** Nothing that is known of one run is shown as another's: that has its own identity before it has an id. */
+/** Clears all data of the current run, so that it is never shown as part of the next run, which may not have an ID yet. */
 function forgetRun(): void {
   watchedRun.history.clear();
   watchedRun.marks = [];
@@ -100,22 +99,22 @@ function forgetRun(): void {
   change({ live: null, report: null, events: [], left: leaving() });
 }
 
-/** `runId`: of what comes now; null = a run that forms. One that had an id keeps it. */
+/** Returns whether `runId` belongs to a different run. Null means a run that is still forming; a run never loses its ID. */
 function isOther(runId: string | null): boolean {
   const before = model.live?.runId ?? model.report?.run.runId ?? null;
   return before !== null && before !== runId;
 }
 
-/** Marks anew from what is known now: thresholds, too, say what lasts. */
+/** Recomputes the annotations from the events and the threshold states. */
 function mark(): void {
   const { live, report, events } = model;
-  // Of a run that was over before anybody looked, only the report tells what happened when.
+  // If the run ended before the page was opened, only the report has its events.
   const rows = events.length === 0 && report !== null ? report.events : events;
   const now = live === null || live.sinceT0Ms === null ? undefined : { thresholds: live.thresholds, atMs: live.sinceT0Ms };
   watchedRun.marks = marksOf(rows, report === null ? now : lastStanding(report));
 }
 
-/** A message of the live socket, put where it belongs. */
+/** Applies a message from the live socket. */
 export function take(message: LiveMessage): void {
   if (message.type === 'away') {
     const { message: why, heardWallMs, isOver, isForming } = message;
@@ -126,7 +125,7 @@ export function take(message: LiveMessage): void {
     const { isOneMachine } = message;
     const summary = isOneMachine ? { ...message.summary, events: ofOneMachine(message.summary.events) } : message.summary;
     if (isOther(summary.run.runId)) {
-      // A line begins with seconds and events, and the report of their run comes last.
+      // A new connection delivers the timeline and events first, and the report that identifies their run last.
       const { events } = model;
       const left = leaving();
       if (!unnamed.hasSeconds) forgetRun();
@@ -134,7 +133,7 @@ export function take(message: LiveMessage): void {
     }
     nameIt();
     change({ line: { is: 'open' } });
-    // A console that was restarted may know less than the page does.
+    // A restarted console may have a less complete report than the page.
     if (model.report !== null && !isMoreComplete(summary, model.report)) return;
     change({ report: summary });
     mark();

@@ -1,5 +1,5 @@
-// A scenario for who has none: an address, people, minutes. A curl command in place of the address says more, and is
-// taken as it is. What is wrong stands at its field, which gets the focus.
+// The form that creates a scenario from a URL, a number of virtual users and a duration. A curl command can replace the
+// URL. Errors appear at their field, which receives the focus.
 
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
@@ -25,7 +25,7 @@ import { shown } from './text.ts';
 interface LabelledInit {
   readonly title: string;
   readonly wrong: string | undefined;
-  /** Gets the id that the field must have; what is wrong is in `${id}-wrong`. */
+  /** Receives the ID for the field. The error message has the ID `${id}-wrong`. */
   readonly children: (id: string) => ComponentChildren;
 }
 
@@ -49,10 +49,10 @@ const ask = (form: NewForm): Promise<AddedView> =>
   isCommand(form.address) ? takeFile(new Blob([form.address]), { path: fileOf(form), total: totalOf(form) }) : api.make(requestOf(form));
 
 interface NewScenarioInit {
-  /** The folder has none. */
+  /** Whether the folder has no scenario yet. */
   readonly isFirst: boolean;
   readonly onAdded: (added: AddedView) => void;
-  /** Other ways to one. */
+  /** Other ways to create a scenario. */
   readonly children: ComponentChildren;
 }
 
@@ -63,7 +63,7 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioInit) {
   const [isBusy, setBusy] = useState(false);
   const place = useRef<HTMLFormElement>(null);
 
-  // Who comes here wants to write.
+  // Focus the first field.
   useEffect(() => place.current?.querySelector('textarea')?.focus(), []);
 
   const refuse = (found: Wrong): void => {
@@ -95,7 +95,7 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioInit) {
   });
   const saidOf = (name: Field): string | undefined => (wrong[name] === undefined ? undefined : shown(wrong[name]));
   return (
-    <Card title={isFirst ? 'Your first scenario' : 'A new scenario'} id="new" class="new-scenario">
+    <Card title={isFirst ? 'Your first scenario' : 'New scenario'} id="new" class="new-scenario">
       <form
         ref={place}
         noValidate
@@ -108,7 +108,7 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioInit) {
         <div class="wide-field">
           <Labelled title="Address of your service" wrong={saidOf('address')}>
             {(id) => (
-              // A command has lines that must stay; for an address Enter is the end.
+              // A textarea preserves the line breaks of a pasted command. Enter submits the form.
               <textarea
                 {...field('address', id)}
                 rows={1}
@@ -136,9 +136,9 @@ export function NewScenario({ isFirst, onAdded, children }: NewScenarioInit) {
         </Labelled>
         <div class="buttons wide-field">
           <button type="submit" class="primary" disabled={isBusy}>
-            Make it
+            Create
           </button>
-          <span class="dim">Nothing runs yet.</span>
+          <span class="dim">This does not start a run.</span>
         </div>
       </form>
       {error !== null && <Trouble error={error} />}

@@ -1,22 +1,21 @@
-// The form for a scenario of one's own, as texts, and what it asks of the console: an address, or a curl command in its
-// place, how many people, how long. What an address may be is the console's to say; here only numbers are looked at,
-// and a name for the file is made. Pure.
+// Validates the values of the new-scenario form, derives the file name and builds the request. Only the numbers are
+// validated here; the server validates the URL or curl command.
 
 import { plainName } from '../../../../node/base/plain-name.ts';
 import type { NewRequest, TotalRequest } from '../../protocol.ts';
 import { MINUTE_MS, peopleIn } from './load-form.ts';
 
 export interface NewForm {
-  /** Or a whole curl command. */
+  /** A URL or a complete curl command. */
   readonly address: string;
   readonly people: string;
   readonly minutes: string;
-  /** Null: named after the address. */
+  /** Null to derive the name from the URL. */
   readonly file: string | null;
 }
 
 export type Field = keyof NewForm;
-/** What is wrong, by field; an empty text is nothing. */
+/** Error messages by field. */
 export type Wrong = Readonly<Partial<Record<Field, string>>>;
 
 export const emptyForm: NewForm = { address: '', people: '10', minutes: '1', file: null };
@@ -27,7 +26,10 @@ const ADDRESS = /\b(?:https?|wss?|sips?|h323|wh[ie]ps?):(?:\/\/)?(?:[^\s/?#'"@]*
 
 export const isCommand = (address: string): boolean => /^\s*curl(\.exe)?\s/i.test(address);
 
-/** `http://my-service.example:8080/x` -> `my-service-example-8080.yaml`; empty when there is no host yet. */
+/**
+ * Derives a file name from a URL: `http://my-service.example:8080/x` becomes `my-service-example-8080.yaml`. Returns an
+ * empty string if there is no host.
+ */
 export function fileFor(address: string): string {
   const stem = plainName(ADDRESS.exec(address)?.[1] ?? '').slice(0, STEM_LENGTH_MAX);
   return stem === '' ? '' : `${stem}.yaml`;
@@ -41,9 +43,9 @@ export const fileOf = ({ address, file }: NewForm): string => {
 export function wrongIn({ address, people, minutes }: NewForm): Wrong {
   const length = Number(minutes);
   return {
-    ...(address.trim() === '' ? { address: 'Which service is it? Such as https://my-service.example/' } : {}),
-    ...(peopleIn(people) === null ? { people: 'A whole number, from 1' } : {}),
-    ...(length > 0 && length <= WEEK_MINUTES ? {} : { minutes: 'A number above 0, such as 0.5 or 10' }),
+    ...(address.trim() === '' ? { address: 'Enter the URL of the service, such as https://my-service.example/' } : {}),
+    ...(peopleIn(people) === null ? { people: 'Enter a whole number of at least 1' } : {}),
+    ...(length > 0 && length <= WEEK_MINUTES ? {} : { minutes: 'Enter a number above 0, such as 0.5 or 10' }),
   };
 }
 
@@ -54,7 +56,7 @@ export const totalOf = ({ people, minutes }: NewForm): Required<Pick<TotalReques
 
 export const requestOf = (form: NewForm): NewRequest => ({ path: fileOf(form), address: form.address.trim(), ...totalOf(form) });
 
-/** The form's field that a refusal is about; null = none of them. */
+/** Returns the form field that an API error refers to, or null. */
 export function fieldAt(key: string): Field | null {
   const fields: Readonly<Record<string, Field>> = {
     address: 'address',

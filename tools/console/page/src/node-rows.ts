@@ -1,5 +1,4 @@
-// Orders and sums of the node table: sorting by any column with what is unknown always last, searching, and the
-// breakdown by a label. Pure.
+// Sorting, searching and grouping for the node table. Unknown values always sort last.
 
 import type { NodeRow } from '../../protocol.ts';
 
@@ -28,7 +27,7 @@ export function cellOf(row: NodeRow, column: NodeColumn): string | number | null
   return row[column];
 }
 
-/** Of its cores, 0 to 1 and more; null = not known. */
+/** Returns CPU usage as a fraction of the node's cores, which can exceed 1, or null if unknown. */
 export const cpuShare = ({ cpuCores, cores }: NodeRow): number | null => (cpuCores === null || cores <= 0 ? null : cpuCores / cores);
 
 const collator = new Intl.Collator('en', { numeric: true });
@@ -53,7 +52,7 @@ export const committeeRank = ({ isCoordinator, isVoter }: Member): number => (is
 
 export const roleText = (node: Member): string => (node.isCoordinator ? 'coordinator' : `${roleOf(node)}${node.isVoter ? ', voter' : ''}`);
 
-/** All words somewhere in name, id, role, state or labels. */
+/** Returns the nodes that match every search word in their name, ID, role, state or labels. */
 export function findNodes(rows: readonly NodeRow[], search: string): readonly NodeRow[] {
   const wanted = search.toLowerCase().split(/\s+/).filter(Boolean);
   if (wanted.length === 0) return rows;
@@ -86,7 +85,7 @@ export interface LabelSum {
   readonly tainted: number;
 }
 
-/** Load nodes by the value of a label, most endpoints first; empty when none has it. */
+/** Sums the load nodes by label value, most endpoints first. Empty if no node has the label. */
 export function sumsByLabel(rows: readonly NodeRow[], label: string): LabelSum[] {
   const sums = new Map<string, LabelSum>();
   for (const row of rows) {

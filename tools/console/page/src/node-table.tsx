@@ -1,5 +1,5 @@
-// All nodes as a table that can be sorted and searched. Only the rows in sight are elements, whatever the number of
-// nodes; the scroll bar and the row numbers for screen readers are of all.
+// A sortable, searchable table of all nodes. It is virtualized: only visible rows are rendered, while the scroll bar
+// and the ARIA row indexes cover all rows.
 
 import { useMemo, useRef, useState } from 'preact/hooks';
 import type { NodeRow } from '../../protocol.ts';
@@ -28,7 +28,7 @@ const columns: ReadonlyArray<readonly [id: NodeColumn, name: string, isNumber: b
 ];
 
 const stateTone: Readonly<Record<NodeRow['state'], Tone>> = { live: 'good', candidate: 'calm', lost: 'bad', left: 'calm' };
-/** Above these the node's own figures begin to spoil the measurement. */
+/** Above these limits, the load on the node begins to distort its measurements. */
 const CPU_SHARE_HIGH = 0.8;
 const LATENESS_HIGH_MS = 20;
 const AGE_HIGH_MS = 5000;
@@ -85,9 +85,9 @@ const Gap = ({ rows }: { rows: number }) =>
 
 interface NodeTableProps {
   readonly nodes: readonly NodeRow[];
-  /** On one machine nobody asks which node has which shard. */
+  /** False for a run on one machine, where shard ownership is irrelevant. */
   readonly hasShards: boolean;
-  /** Somebody wants to see what this node logged. */
+  /** Opens the log of a node. */
   readonly onLog: (row: NodeRow) => void;
 }
 
@@ -102,7 +102,7 @@ export function NodeTable({ nodes, hasShards, onLog }: NodeTableProps) {
   const last = Math.min(rows.length, firstSeen + Math.ceil(SEEN_PX / ROW_PX) + BEYOND);
   const onScroll = (): void => {
     const at = Math.floor((place.current?.scrollTop ?? 0) / ROW_PX);
-    // Whole stretches: otherwise each pixel is a new table.
+    // Advance in steps of three rows, to avoid re-rendering on every scroll event.
     setFirstSeen(at - (at % 3));
   };
   const sortBy = (column: NodeColumn, isNumber: boolean): void =>

@@ -1,5 +1,4 @@
-// The top of the scoreboard: phase and clock, the figures that decide whether all is well, and the groups with what was
-// planned, is owned and is active.
+// The top of the Scoreboard: phase, clock, key metrics, and the planned, assigned and active load of each group.
 
 import { liveKeyMetrics } from '../../../../node/report/key-metrics.ts';
 import type { BoardView } from '../../../../node/report/summary-types.ts';
@@ -35,13 +34,13 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
   const { board, term, coordinator, factors, isOneMachine } = live;
   const errors = board.groups.reduce((sum, { errorsPerS }) => sum + errorsPerS, 0);
   const isShort = board.phase === 'running' && board.endpointsActive < board.endpointsPlanned * 0.95;
-  // The plan's clock begins with the load.
+  // The planned duration counts from the start of the load.
   const hasBegun = live.sinceT0Ms !== null;
   const share = board.totalMs === null || board.totalMs === 0 ? 0 : board.elapsedMs / board.totalMs;
   return (
     <section class="card overview" aria-labelledby="now-title">
       <h2 class="hidden" id="now-title">
-        The run now
+        Current run
       </h2>
       <div class="clock">
         <div class="clock-head">
@@ -54,7 +53,7 @@ export function Overview({ live, isOver }: { live: LiveState; isOver: boolean })
         </div>
         <p class="time" role="timer">
           {formatClock(live.sinceT0Ms ?? board.elapsedMs)}
-          <small>{hasBegun ? ` / ${formatClock(board.totalMs)}` : ' since it was started'}</small>
+          <small>{hasBegun ? ` / ${formatClock(board.totalMs)}` : ' since startup'}</small>
         </p>
         {hasBegun && <Bar share={share} label={`${Math.round(share * 100)} % of the planned time`} />}
         <p class="dim scenario">
@@ -100,7 +99,7 @@ const votersText = ({ voters }: BoardView): string =>
 
 const SCALED_SHOWN = 4;
 
-/** Orders that are in force: one for all, or group by group. The board's note has the last one only. */
+/** Returns the active scale factors, overall or by group. The dashboard's note has only the latest one. */
 function scaled(factors: LiveState['factors']): string[] {
   const all = factorOf(factors, ALL);
   if (all !== null) return all === 1 ? [] : [`load ×${formatCount(all)}`];
@@ -113,7 +112,7 @@ function scaled(factors: LiveState['factors']): string[] {
 function costOf(spending: BoardView['spending']): { of: string; tone?: Tone } {
   if (spending === null) return { of: 'no prices known' };
   const { usd, usdPerHour, limitUsd, usdAtEnd } = spending;
-  // At the present pace, when the plan is carried out and the machines are off.
+  // Projected at the current hourly cost until all instances have shut down.
   const end = usdAtEnd === undefined ? [] : [`${formatUsd(usdAtEnd)} at the end`];
   const limit = limitUsd === null ? [] : [`limit ${formatUsd(limitUsd)}`];
   const of = [...end, `${formatUsd(usdPerHour)}/h`, ...limit].join(' · ');
@@ -124,7 +123,7 @@ function costOf(spending: BoardView['spending']): { of: string; tone?: Tone } {
 export function Troubles({ board }: { board: BoardView }) {
   if (board.troubles.length === 0) return null;
   return (
-    <ul class="troubles" aria-label="Troubles now">
+    <ul class="troubles" aria-label="Current problems">
       {board.troubles.map(({ level, text }) => (
         <li key={text} class={level === 'error' ? 'bad' : 'warn'}>
           <Text text={text} max={240} />
@@ -136,7 +135,7 @@ export function Troubles({ board }: { board: BoardView }) {
 
 const NEWEST = 5;
 
-/** Of the newest seconds the most: the last may still lack the windows of some nodes. Null before there is one. */
+/** Returns the maximum of the latest points, because the last one may still lack the windows of some nodes. Null if there are no points. */
 function ownedNow(group: string): number | null {
   const column = history.column(loadKey(group, 'owned'));
   const newest = [...(column?.subarray(Math.max(0, history.length - NEWEST), history.length) ?? [])].filter(

@@ -1,9 +1,9 @@
-// A panel that somebody opened: the focus goes to it, so that it is read and in sight, Escape closes it, and the focus
-// goes back to where it was. What Escape closes first, a dialog or a list of words, stays first.
+// Focus management for a panel: it receives the focus when opened, Escape closes it, and the focus then returns. An
+// open dialog or completion list takes Escape first.
 
 import { useEffect, useRef } from 'preact/hooks';
 
-/** `id`: of the panel's element. `of`: what it is about; another one is a panel newly opened. */
+/** `id` is the panel's element ID. A change of `of`, the panel's subject, counts as opening a new panel. */
 export function usePanel(id: string, of: string, onClose: () => void): void {
   const close = useRef(onClose);
   close.current = onClose;

@@ -1,5 +1,5 @@
-// Small parts that everything is built of: foreign text, cards, chips, bars, a command to copy, a problem, tabs. All
-// text goes through Preact's text nodes.
+// Shared UI components: untrusted text, cards, chips, bars, copyable commands, errors and tabs. All text is rendered as
+// text nodes.
 
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
@@ -7,13 +7,13 @@ import { ApiProblem } from './api.ts';
 import { after } from './browser.ts';
 import { cut, pieces, shown } from './text.ts';
 
-/** On demand; a browser is busy for long with more in one line. */
+/** Maximum length of expanded text. Browsers are slow to lay out longer lines. */
 const WHOLE_MAX = 20_000;
 const COMMAND_MAX = 2000;
 
 const Pieces = ({ text }: { text: string }) => <>{pieces(text).flatMap((piece, at) => (at === 0 ? [piece] : [<wbr key={at} />, piece]))}</>;
 
-/** Foreign text: control characters visible, cut at `max` with the whole on demand. */
+/** Renders untrusted text with visible control characters. Text longer than `max` is truncated and can be expanded. */
 export function Text({ text, max = 200 }: { text: string; max?: number }) {
   const [isWhole, setWhole] = useState(false);
   const short = cut(text, max);
@@ -51,7 +51,7 @@ export type Tone = 'good' | 'warn' | 'bad' | 'calm' | 'accent';
 
 export const Chip = ({ tone, children }: { tone: Tone; children: ComponentChildren }) => <span class={`chip ${tone}`}>{children}</span>;
 
-/** `mark`: where it should be; both as shares of the whole. */
+/** `mark` is the target value. Both it and `share` are fractions of the full width. */
 export function Bar({ share, mark, tone = 'accent', label }: { share: number; mark?: number; tone?: Tone; label: string }) {
   const percent = (value: number): string => `${Math.max(0, Math.min(1, value)) * 100}%`;
   return (
@@ -62,7 +62,7 @@ export function Bar({ share, mark, tone = 'accent', label }: { share: number; ma
   );
 }
 
-/** What was done or would be done, as a line for a terminal. */
+/** A command line with a copy button. */
 export function Command({ command }: { command: string }) {
   const [isCopied, setCopied] = useState(false);
   const copy = (): void => {
@@ -107,7 +107,7 @@ export interface Tab {
   readonly name: string;
 }
 
-/** Tabs as the ARIA practices have them: one stop for Tab, arrows between them, Home and End. */
+/** Tabs that follow the ARIA Authoring Practices: a single tab stop, with arrow keys, Home and End to switch. */
 export function Tabs(props: { label: string; tabs: readonly Tab[]; chosen: string; onChoose: (id: string) => void }) {
   const { label, tabs, chosen, onChoose } = props;
   const list = useRef<HTMLDivElement>(null);

@@ -1,15 +1,14 @@
-// When a picture of the run is drawn: when there are new points, when the stretch shown or the look changes, and when
-// its place on the page changes; in the next frame, and only while it can be seen. What is drawn is the picture's own
-// matter.
+// Schedules the redraw of a chart when its data, time range, theme or size changes. Drawing happens in the next frame,
+// and only while the chart is visible.
 
 import { inNextFrame } from './browser.ts';
 import { chartWindow } from './model.ts';
 import { onTheme } from './theme.ts';
 
 export interface Drawer {
-  /** Of the place, in CSS pixels. */
+  /** `widthPx` is the container width in CSS pixels. */
   draw(widthPx: number): void;
-  /** Colours may be others now. */
+  /** Called when the theme changes. */
   look?(): void;
 }
 

@@ -1,25 +1,25 @@
-// Machines of a launch as a form has them, field by field, and as the words that `--on` and `--mix` take. The server
-// checks what the words mean; here they are only taken apart and put together. Pure.
+// Converts between the fields of the instances form and the arguments of `--on` and `--mix`. The server validates the
+// arguments.
 
 import type { MachinesRequest } from '../../protocol.ts';
 
 export interface Placement {
   readonly cloud: string;
-  /** With its zones where somebody wants them: us-east-1/us-east-1a. */
+  /** May include zones, as in us-east-1/us-east-1a. */
   readonly region: string;
-  /** One, or several by preference: c7i.large,c6i.large. */
+  /** One type, or several in order of preference, as in c7i.large,c6i.large. */
   readonly machineType: string;
   readonly count: string;
   readonly market: '' | 'spot' | 'spot+';
 }
 
-/** Where a run takes place: here, on machines that are named, or on the cheapest of some places. */
+/** Where a run executes: locally, on specific instances, or on the cheapest mix. */
 export type Where = 'here' | 'on' | 'mix';
 
 export interface Machines {
   readonly where: Where;
   readonly on: readonly Placement[];
-  /** Places of a mix: only cloud and region count. */
+  /** The regions of a mix. Only `cloud` and `region` are used. */
   readonly mix: readonly Placement[];
   readonly spotSharePercent: string;
   readonly host: string;
@@ -38,7 +38,7 @@ export function placementOf(word: string): Placement {
   return { cloud, region, machineType, count, market: market === 'spot' || market === 'spot+' ? market : '' };
 }
 
-/** A row that is still being written is no row. */
+/** Incomplete rows are ignored. */
 const isNamed = ({ region, machineType }: Placement): boolean => region.trim() !== '' && machineType.trim() !== '';
 
 const amount = (text: string): number | null => {
@@ -46,7 +46,7 @@ const amount = (text: string): number | null => {
   return text.trim() === '' || !Number.isFinite(value) || value <= 0 ? null : value;
 };
 
-/** Undefined: here. */
+/** Returns undefined for a local run. */
 export function requestOf({ where, on, mix, spotSharePercent, host, maxCostUsd }: Machines): MachinesRequest | undefined {
   if (where === 'here') return undefined;
   const share = Math.round(Number(spotSharePercent));
@@ -59,7 +59,7 @@ export function requestOf({ where, on, mix, spotSharePercent, host, maxCostUsd }
   };
 }
 
-/** A request as the form shows it. */
+/** Converts a request to form values. */
 export function machinesOf(request: MachinesRequest | undefined): Machines {
   if (request === undefined) return nowhereElse;
   const { on, mix, spotSharePercent, host, maxCostUsd } = request;

@@ -1,5 +1,5 @@
-// What would run: the curve, groups, nodes with their shards and capacity, thresholds and targets, and why some of the
-// load has no place; or what is wrong with the scenario, line by line.
+// The plan preview: load curve, groups, nodes with shards and capacity, thresholds, targets and unplaceable load. For
+// an invalid scenario, it lists the problems by line.
 
 import { useState } from 'preact/hooks';
 import type { MachinesPlan, PlanView, ProblemView } from '../../protocol.ts';
@@ -11,7 +11,7 @@ import { formatClock, formatCount, formatShare, shown } from './text.ts';
 
 interface ProblemsInit {
   readonly problems: readonly ProblemView[];
-  /** What says the same in a terminal. */
+  /** The equivalent command line. */
   readonly command: string;
   readonly onGoTo: (problem: ProblemView) => void;
 }
@@ -19,7 +19,7 @@ interface ProblemsInit {
 export function Problems({ problems, command, onGoTo }: ProblemsInit) {
   return (
     <>
-      <ul class="problems" aria-label="Problems of the scenario">
+      <ul class="problems" aria-label="Scenario problems">
         {problems.map((problem) => {
           const { code, message, hint, line, column, key } = problem;
           return (
@@ -62,7 +62,7 @@ export function Plan({ plan }: { plan: GoodPlan }) {
   return (
     <Card title="Plan">
       {unplaceable.length > 0 && (
-        <ul class="troubles" aria-label="What has no place">
+        <ul class="troubles" aria-label="Load that cannot be placed">
           {unplaceable.map((reason) => (
             <li key={reason} class="bad">
               <Text text={reason} max={300} />
@@ -98,14 +98,14 @@ export function Plan({ plan }: { plan: GoodPlan }) {
   );
 }
 
-/** Machines of a launch: which, and what they cost. Why they would be refused is beside the button. */
+/** The instances of a launch and their cost. Problems with them are shown next to the start button. */
 function Rented({ machines: { on, cost } }: { machines: MachinesPlan }) {
   return (
     <>
       <h3>Cost</h3>
-      {cost === null ? <p class="dim">Not known before the machines are.</p> : <CostTable cost={cost} />}
+      {cost === null ? <p class="dim">Select instances to see the cost.</p> : <CostTable cost={cost} />}
       {on.length > 0 && (
-        <ul class="codes" aria-label="Machines">
+        <ul class="codes" aria-label="Instances">
           {on.map((word) => (
             <li key={word}>
               <code>--on {shown(word)}</code>

@@ -1,4 +1,4 @@
-// Where the page is: the part of the address after `#/`, as words. The first is the tab.
+// Hash-based routing. The route is the list of path segments after `#/`; the first one selects the tab.
 
 import { useEffect, useState } from 'preact/hooks';
 
@@ -11,7 +11,7 @@ function wordsOf(hash: string): string[] {
       try {
         return decodeURIComponent(word);
       } catch {
-        // Half a percent sign, typed by hand: it stands for itself.
+        // Keep a segment with a malformed percent escape unchanged.
         return word;
       }
     });

@@ -1,5 +1,5 @@
-// Runs that were made here, newest first: their verdicts, the report of one, and two side by side. Which are shown is
-// in the address, so that it can be kept and sent.
+// The Runs tab: the list of stored runs, the report of one run, and the comparison of two. The selection is in the URL,
+// so it can be bookmarked and shared.
 
 import { useEffect, useState } from 'preact/hooks';
 import { words } from '../../../../node/base/shell-words.ts';
@@ -26,13 +26,10 @@ interface Loaded<T> {
   readonly error: unknown;
 }
 
-/**
- * What `ask` answers, asked anew when `key` is another, and once more when `fresh` is: then what is there stays until
- * the answer comes.
- */
+/** Loads a value. A change of `key` clears and reloads it; a change of `fresh` reloads it while the old value stays visible. */
 function useLoaded<T>(key: string, ask: () => Promise<T>, fresh = ''): Loaded<T> {
   const [loaded, setLoaded] = useState<Loaded<T>>({ value: null, error: null });
-  // The key says what is asked for
+  // The key identifies the requested value.
   useEffect(() => {
     setLoaded({ value: null, error: null });
   }, [key]);
@@ -69,7 +66,7 @@ function RunList() {
   const toggle = (id: string): void => setChosen(chosen.includes(id) ? chosen.filter((one) => one !== id) : [...chosen, id].slice(-2));
   const aside = (
     <button type="button" disabled={chosen.length !== 2} onClick={() => goTo('runs', ...chosen)}>
-      {chosen.length === 2 ? 'Compare the two' : `Choose ${2 - chosen.length} to compare`}
+      {chosen.length === 2 ? 'Compare selected' : `Choose ${2 - chosen.length} to compare`}
     </button>
   );
   return (
@@ -77,7 +74,7 @@ function RunList() {
       {runs === null && error === null && <Loading what="runs" />}
       {error !== null && <Trouble error={error} />}
       {problem !== null && <Trouble error={problem} />}
-      {runs?.length === 0 && <p class="dim">None yet.</p>}
+      {runs?.length === 0 && <p class="dim">No runs yet.</p>}
       {runs !== null && runs.length > 0 && (
         <div class="scroll">
           <table aria-label="Runs" class="runs">
@@ -121,11 +118,11 @@ interface RunInit {
   readonly run: RunRow;
   readonly isChosen: boolean;
   readonly onToggle: () => void;
-  /** Null: this session starts nothing. */
+  /** Null if the session may not start runs. */
   readonly onAgain: (() => void) | null;
 }
 
-/** A narrow screen has room for what the run came to beside it. */
+/** A short format leaves room for the verdict on narrow screens. */
 const START_STYLE = { dateStyle: 'short', timeStyle: 'short' } as const;
 
 function Run({ run, isChosen, onToggle, onAgain }: RunInit) {
@@ -173,7 +170,7 @@ const Back = () => (
   </p>
 );
 
-/** Its charts need the run by the second, which not every run has: it began never, or was coordinated elsewhere. */
+/** Loads a stored run. It has no timeline if it never started or was coordinated on another machine. */
 async function storedOf(id: string): Promise<{ summary: Summary; run: ChartedRun | null }> {
   const [summary, timeline] = await Promise.all([api.summary(id), api.runTimeline(id).catch(noTimeline)]);
   return { summary, run: timeline === null ? null : storedRun(timeline, summary) };
@@ -184,7 +181,7 @@ function noTimeline(error: unknown): null {
   throw error;
 }
 
-/** The browser's tab tells of what is open, not of the run that is watched meanwhile. */
+/** Makes the browser tab's title describe the open view instead of the watched run. */
 function useReading(what: string): void {
   useEffect(() => {
     change({ reading: what });

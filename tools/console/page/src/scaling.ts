@@ -1,6 +1,5 @@
-// What a press of a button on the steering card comes to as orders: one for all groups where all go to the same factor,
-// else one for each, because an order for all would make them the same. Pause and Resume follow from what was ordered
-// before (GroupFactor), so that they outlive a reload. Pure.
+// Converts the scale buttons to operator commands: one command for all groups if they end up with the same factor,
+// otherwise one per group. Pause and Resume derive from the swarm's state (GroupFactor), so they survive a reload.
 
 import { FACTOR_MAX } from '../../bounds.ts';
 import type { GroupFactor, OrderRequest } from '../../protocol.ts';
@@ -9,7 +8,7 @@ export const ALL = '*';
 
 type Scale = Extract<OrderRequest, { order: 'scale' }>;
 
-/** What the choice stands at: a factor, or null where its groups differ. */
+/** Returns the factor of the selected groups, or null if they differ. */
 export function factorOf(factors: readonly GroupFactor[], chosen: string): number | null {
   const own = chosenOf(factors, chosen);
   const first = own[0]?.factor ?? 1;
@@ -24,7 +23,7 @@ export const isPaused = (factors: readonly GroupFactor[], chosen: string): boole
   return own.length > 0 && own.every(({ factor }) => factor === 0);
 };
 
-/** To the thousandth: a tenth less and a tenth more a few times is no number to read. */
+/** Rounds to three decimals, because repeated 10 % steps would produce unreadable numbers. */
 const rounded = (factor: number): number => Math.round(Math.min(FACTOR_MAX, Math.max(0, factor)) * 1000) / 1000;
 
 export function ordersTo(factors: readonly GroupFactor[], chosen: string, to: (now: GroupFactor) => number): Scale[] {
@@ -34,7 +33,7 @@ export function ordersTo(factors: readonly GroupFactor[], chosen: string, to: (n
   return own.every(({ factor }) => factor === first.factor) ? [{ ...first, group: ALL }] : own;
 }
 
-/** What the factors are once the swarm has taken this order. */
+/** Returns the factors after the swarm has applied this command. */
 export function afterOrder(factors: readonly GroupFactor[], { group, factor }: Pick<Scale, 'group' | 'factor'>): readonly GroupFactor[] {
   return factors.map((now) =>
     group === ALL || group === now.group ? { ...now, factor, resumeFactor: factor === 0 ? now.resumeFactor : factor } : now,

@@ -1,5 +1,5 @@
-// The scenarios of the folder. Each has its file name, which alone tells two of one name apart. On a narrow screen the
-// list is folded, so that the chosen one comes first.
+// The list of the folder's scenarios, with file names to distinguish scenarios of the same name. On narrow screens it
+// is collapsed, so that the selected scenario comes first.
 
 import { useState } from 'preact/hooks';
 import type { ScenarioRow } from '../../protocol.ts';
@@ -9,7 +9,7 @@ import { shown } from './text.ts';
 
 interface ScenarioListInit {
   readonly scenarios: readonly ScenarioRow[];
-  /** Null: a new one is being made. */
+  /** Null while a new scenario is being created. */
   readonly chosen: string | null;
   readonly canAdd: boolean;
 }

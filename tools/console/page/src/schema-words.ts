@@ -1,6 +1,6 @@
-// What may be written at a place of a scenario, by the JSON Schema: keys of the mapping that the cursor is in, or
-// values of a key. Places are found by indentation, which is right for scenarios as people write them; the server's
-// check has the last word. Pure.
+// Computes editor completions from the JSON Schema: the keys of the mapping at the cursor, or the values of a key. The
+// position is inferred from indentation, which works for conventionally written YAML; the server does the real
+// validation.
 
 export interface Schema {
   readonly type?: string;
@@ -28,7 +28,7 @@ export interface Word {
 
 const DEPTH_MAX = 12;
 
-/** The schema and all that it is made of. */
+/** Yields the schema and all of its subschemas and references. */
 function* partsOf(schema: Schema, root: Schema, depth = 0): Generator<Schema> {
   if (depth > DEPTH_MAX) return;
   yield schema;
@@ -47,7 +47,7 @@ function inside(schemas: readonly Schema[], key: string, root: Schema): Schema[]
   );
 }
 
-/** Keys above a line, outermost first; `-` for an item of a list. */
+/** Returns the path of keys that encloses a line, outermost first, with `-` for a list item. */
 export function pathAt(lines: readonly string[], lineIndex: number, indent: number): string[] {
   const path: string[] = [];
   let limit = indent;
@@ -68,7 +68,7 @@ export function pathAt(lines: readonly string[], lineIndex: number, indent: numb
   return path;
 }
 
-/** Words for the place before the cursor; `from` counts characters of the line that a choice replaces from. */
+/** Returns the completions at the cursor. `from` is the column at which a completion starts to replace text. */
 export function wordsAt(schema: Schema, text: string, lineIndex: number, column: number): { from: number; words: Word[] } {
   const lines = text.split('\n');
   const before = (lines[lineIndex] ?? '').slice(0, column);

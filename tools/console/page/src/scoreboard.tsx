@@ -1,5 +1,5 @@
-// The scoreboard: everything about the run that is watched, most important first. While there is no run it says so;
-// after the end the report is what one sees, and the board is folded away below it.
+// The Scoreboard tab, which shows the watched run. After the run has ended it shows the report, with the last live view
+// collapsed below.
 
 import { useState } from 'preact/hooks';
 import type { NodeRow } from '../../protocol.ts';
@@ -27,10 +27,10 @@ const emptyTitles: Partial<Readonly<Record<Stand, string>>> = {
   forming: 'The run is forming',
 };
 
-/** While nothing is known of any run. */
+/** Shown while there is no data about any run. */
 function Empty(model: Model) {
   const { line, session } = model;
-  const next = session?.canStart ? 'Start a scenario in Catapult; it is shown here by the second.' : 'Waiting for the swarm.';
+  const next = session?.canStart ? 'Start a scenario in Catapult to see it live here.' : 'Waiting for the swarm.';
   return (
     <div class="empty">
       <h2>{emptyTitles[standOf(model)] ?? 'No run to watch yet'}</h2>
@@ -44,9 +44,9 @@ export function Scoreboard() {
   const { live, events, report, session, started, left } = model;
   const [logOf, setLogOf] = useState<NodeRow | null>(null);
   const [isStopAsked, askStop] = useState(false);
-  // Of what was started here and has no run yet, or its report already, no other part of the page offers the end.
+  // Before the process has a run, and after its report, no other part of the page offers a way to stop it.
   const canStop = session?.canStart === true && started?.isOfOthers !== true && (live === null || live.runId === null || report !== null);
-  // Whoever is being asked whether to stop it is left to answer, whatever comes of it meanwhile.
+  // Keep the card while its stop dialog is open, even if the run starts in the meantime.
   const isWanted = report === null && (live === null || live.runId === null || isStopAsked);
   const hasWords = started !== null && (started.said.length > 0 || started.hasFailed || isWanted);
   const stand = standOf(model);
@@ -59,7 +59,7 @@ export function Scoreboard() {
       )}
     </>
   );
-  // With a key: it stays open, with its lines, when the run ends and the rest is another page.
+  // The key keeps the log panel and its lines when the run ends and the layout changes.
   const log = logOf !== null && <LogView key="log" node={logOf} isOver={isOver} onClose={() => setLogOf(null)} />;
   chartRun(watchedRun);
   if (report !== null) {
@@ -92,7 +92,7 @@ export function Scoreboard() {
       <Overview live={live} isOver={isOver} />
       <Troubles board={live.board} />
       <RequestsNow requests={live.board.requests} />
-      {/* Another run has orders of its own: a question about the one before goes with it. */}
+      {/* The key resets the controls when the run changes, which closes any open confirmation. */}
       {session?.canSteer === true && !isOver && live.runId !== null && <Steer key={live.runId} live={live} runId={live.runId} />}
       {session !== null && session.watchesBecause !== null && !isOver && <WatchNote because={session.watchesBecause} />}
       {live.runId !== null && (

@@ -1,10 +1,10 @@
-// What scrolls is reached with the keyboard: a `.scroll` whose content is wider or higher than itself is a stop for
-// Tab, with a name, and arrows then move it. One that shows all of its content is no stop, since on a wide screen every
-// small table would be one. Looked at when elements come or go and when the window is another, not once a second.
+// Makes scrollable regions keyboard accessible. A `.scroll` element that overflows becomes a named tab stop; one that
+// does not overflow is skipped, so that small tables add no stops. The check runs when elements are added or removed
+// and when the window is resized.
 
 import { inNextFrame } from './browser.ts';
 
-/** Its own stops, or its own name: left alone. */
+/** An element with its own label manages its own focus and is left alone. */
 const isNamed = (scroller: HTMLElement): boolean => scroller.hasAttribute('aria-label') && scroller.dataset.reach === undefined;
 
 function nameOf(scroller: HTMLElement): string {
@@ -14,7 +14,7 @@ function nameOf(scroller: HTMLElement): string {
 }
 
 function look(root: HTMLElement): void {
-  // Reads first, then writes: otherwise each is a layout of its own.
+  // Do all reads before any write, to avoid a layout for each element.
   const found = [...root.querySelectorAll<HTMLElement>('.scroll')]
     .filter((scroller) => !isNamed(scroller))
     .map((scroller) => ({
@@ -27,7 +27,7 @@ function look(root: HTMLElement): void {
       Object.assign(scroller.dataset, { reach: '' });
       scroller.tabIndex = 0;
       scroller.setAttribute('role', 'group');
-      scroller.setAttribute('aria-label', `${name.trim()}, scrolls`);
+      scroller.setAttribute('aria-label', `${name.trim()}, scrollable`);
     } else if (scroller.dataset.reach !== undefined && scroller !== document.activeElement) {
       delete scroller.dataset.reach;
       for (const name of ['tabindex', 'role', 'aria-label']) scroller.removeAttribute(name);
@@ -35,7 +35,7 @@ function look(root: HTMLElement): void {
   }
 }
 
-/** For as long as the page is open. */
+/** Observes `root` for the lifetime of the page. */
 export function keepScrollersInReach(root: HTMLElement): void {
   const frame = inNextFrame(() => look(root));
   new MutationObserver(frame.ask).observe(root, { childList: true, subtree: true, attributeFilter: ['open'] });

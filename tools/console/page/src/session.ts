@@ -1,6 +1,6 @@
-// Who is looking, asked at first, when another run begins (what may be done is another thing then) and when the line is
-// lost (the log-in may be over). Asked until it is answered, once at a time; who is not logged in is sent where one
-// logs in.
+// Fetches the session at startup, when the run changes (permissions may differ) and when the connection is lost (the
+// login may have expired). It retries until it succeeds, one request at a time, and redirects to the login page on a
+// 401.
 
 import { ApiProblem, api } from './api.ts';
 import { after } from './browser.ts';

@@ -1,6 +1,5 @@
-// Who owns which shard: a grid of cells, one for each shard, coloured by owner; what nobody owns is red, and what moved
-// in the last minute has a frame and a dot. Under the pointer, or with arrows, the shard, its group and its owner are
-// told, and where it came from.
+// The shard ownership map: one cell per shard, colored by owner. Unowned shards are red, and shards that moved in the
+// last minute are framed. The pointer or the arrow keys select a shard to show its group, owner and previous owner.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { LiveState } from '../../protocol.ts';
@@ -10,7 +9,7 @@ import { formatCount, formatMs, shown } from './text.ts';
 import { tone } from './theme.ts';
 
 const HEIGHT_MAX = 220;
-/** Neighbours in the list of nodes get hues far apart. */
+/** Gives adjacent nodes very different hues. */
 const GOLDEN_ANGLE = 137.508;
 
 interface Grid {
@@ -18,7 +17,7 @@ interface Grid {
   readonly cell: number;
 }
 
-/** The largest cells with which all fit. */
+/** Returns the grid with the largest cells that fit. */
 function gridOf(count: number, width: number): Grid {
   for (let cell = 18; cell > 3; cell--) {
     const perRow = Math.max(1, Math.floor(width / cell));
@@ -27,7 +26,7 @@ function gridOf(count: number, width: number): Grid {
   return { perRow: Math.max(1, Math.floor(width / 3)), cell: 3 };
 }
 
-/** Who left when the run was over had its shards to the end. */
+/** A node that left after the run was sealed still counts as the owner. */
 function isOwned({ nodes, board }: LiveState, owner: number): boolean {
   const state = nodes[owner]?.state;
   return state === 'live' || state === 'candidate' || (state === 'left' && board.phase === 'sealed');
@@ -61,7 +60,7 @@ function paint(canvas: HTMLCanvasElement, live: LiveState, width: number, chosen
   });
 }
 
-/** The colour of moves over the charts, on a ground that it can be seen on whoever the owner is. */
+/** Draws the color of move annotations inside a contrasting frame. */
 function paintMoved(context: CanvasRenderingContext2D, x: number, y: number, size: number): void {
   const border = Math.max(1, Math.round(size / 6));
   context.fillStyle = tone('text');
@@ -74,9 +73,9 @@ function tell({ shards, nodes, board }: LiveState, shard: number): string {
   const owner = shards.owners[shard] ?? -1;
   const groupIndex = shards.groups[shard] ?? -1;
   const group = groupIndex < 0 ? 'meetings' : (board.groups[groupIndex]?.group ?? '?');
-  const name = owner < 0 ? 'nobody' : (nodes[owner]?.name ?? '?');
+  const name = owner < 0 ? 'no owner' : (nodes[owner]?.name ?? '?');
   const move = shards.moved.find((one) => one.shard === shard);
-  const came = move === undefined ? '' : ` · came from ${shown(nodes[move.from]?.name ?? '?')} ${formatMs(move.agoMs)} ago`;
+  const came = move === undefined ? '' : ` · moved from ${shown(nodes[move.from]?.name ?? '?')} ${formatMs(move.agoMs)} ago`;
   return `shard ${shard} · ${shown(group)} · ${shown(name)} · epoch ${shards.epochs[shard] ?? 0}${came}`;
 }
 
@@ -119,7 +118,7 @@ export function ShardMapCard({ live }: { live: LiveState }) {
         ref={place}
         tabIndex={0}
         role="group"
-        aria-label="Shards by owner; arrows go from shard to shard"
+        aria-label="Shards by owner; use the arrow keys to select a shard"
         onKeyDown={onKeyDown}
         onBlur={() => setChosen(null)}
       >
@@ -127,18 +126,16 @@ export function ShardMapCard({ live }: { live: LiveState }) {
           ref={canvas}
           onPointerDown={onPointerMove}
           onPointerMove={onPointerMove}
-          // A finger that is lifted leaves, and has still to be told something.
+          // Lifting a finger also fires pointerleave, so keep the selection for touch input.
           onPointerLeave={(event) => event.pointerType !== 'touch' && setChosen(null)}
         />
       </div>
       <p class="told" aria-live="polite">
         {chosen === null || chosen >= count ? (
           <span class="dim">
-            {unowned === 0
-              ? 'each colour is an owner; all are owned'
-              : `red: ${formatCount(unowned)} whose owner is gone or that have none`}
+            {unowned === 0 ? 'each color is one owner; all shards are owned' : `red: ${formatCount(unowned)} without a live owner`}
             {movedCount > 0 && `; framed: ${formatCount(movedCount)} that moved in the last minute`}
-            {again > 0 && `; ${formatCount(again)} in a later epoch than their first`}
+            {again > 0 && `; ${formatCount(again)} claimed more than once`}
           </span>
         ) : (
           tell(live, chosen)

@@ -1,5 +1,4 @@
-// A link for a colleague, which only reads: made when it is asked for, shown once, with the command that prints such a
-// link too.
+// The dialog that creates a read-only link on demand and shows the equivalent command.
 
 import { useState } from 'preact/hooks';
 import type { ShareView } from '../../protocol.ts';
@@ -20,12 +19,12 @@ export function Share() {
   };
   return (
     <>
-      <button type="button" class="share" aria-label="Share, read only" title="A link that only reads" onClick={open}>
+      <button type="button" class="share" aria-label="Share, read only" title="Create a read-only link" onClick={open}>
         Share
       </button>
       {isOpen && (
         <Ask
-          title="A link that only reads"
+          title="Read-only link"
           yes="Copy the link"
           no="Close"
           tone="primary"
@@ -34,7 +33,7 @@ export function Share() {
           onYes={() => made !== null && void navigator.clipboard.writeText(made.link)}
           onClose={() => setOpen(false)}
         >
-          <p>Whoever has it sees runs, plans and reports, and can change nothing. It is good for a week, as often as it is used.</p>
+          <p>Anyone with this link can view runs, plans and reports, but cannot change anything. It can be used repeatedly for one week.</p>
           {error !== null && <Trouble error={error} />}
           {made !== null && <LinkField link={made.link} />}
           <p class="dim">In a terminal:</p>
@@ -44,7 +43,7 @@ export function Share() {
   );
 }
 
-/** To be copied by hand where the browser forbids the page to do it. */
+/** Lets the user copy the link manually if the browser denies clipboard access. */
 function LinkField({ link }: { link: string }) {
   return (
     <p>
@@ -53,10 +52,10 @@ function LinkField({ link }: { link: string }) {
         class="link-field"
         readOnly
         value={link}
-        aria-label="The link"
+        aria-label="Link"
         onFocus={(event) => event.currentTarget.select()}
         ref={(field) => {
-          // The dialog opens in the same turn and takes the focus.
+          // Defer, because the dialog takes the focus when it opens in the same tick.
           if (field !== null) after(0, () => field.focus());
         }}
       />

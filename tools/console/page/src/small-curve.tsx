@@ -1,5 +1,4 @@
-// A small curve that does not move: what a plan wants over time, or what a run delivered beside it. Drawn as SVG, with
-// its figures as a table behind it.
+// A small static SVG chart of planned load, optionally with the delivered load, and a data table.
 
 import { formatClock, formatCount } from './text.ts';
 

@@ -1,6 +1,6 @@
-// The line to the console: opens the live socket, hands its messages on, says at once when it is lost, and tries again
-// with growing waits until it is back. The server sends everything anew to who comes back, so nothing is asked for. A
-// line on which nothing comes although the swarm answers counts as lost.
+// Manages the live WebSocket: dispatches its messages, reports a lost connection immediately and reconnects with
+// backoff. The server resends all data after a reconnect. A connection that is silent while the run is live counts as
+// lost.
 
 import type { LiveMessage } from '../../protocol.ts';
 import { waitBefore } from './backoff.ts';
@@ -23,7 +23,7 @@ export function connect(): void {
     const isExpected = live !== null && live.board.phase !== 'sealed' && report === null && line.is === 'open';
     if (isExpected && nowMs() - lastHeardMs > SILENT_MS) drop();
   });
-  // The network came back, or the laptop was opened: there is no reason to wait.
+  // Retry immediately when the network returns or the page becomes visible.
   addEventListener('online', retryNow);
   addEventListener('offline', drop);
   document.addEventListener('visibilitychange', () => {

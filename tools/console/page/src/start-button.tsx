@@ -1,5 +1,4 @@
-// The button that starts what is written, and the line that does the same. What costs nothing starts at once; before
-// machines are rented it asks.
+// The start button and its equivalent command. A local run starts immediately; a cloud launch needs a confirmation.
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { PlanView } from '../../protocol.ts';
@@ -10,9 +9,9 @@ import { Command } from './parts.tsx';
 interface StartInit {
   readonly plan: PlanView | null;
   readonly isPossible: boolean;
-  /** It is what a person wants next: it has the focus as soon as it can be pressed, unless something else has it. */
+  /** Whether to focus the button once it is enabled, unless another element has the focus. */
   readonly isNext: boolean;
-  /** Gets what the person saw as its cost; null = nothing is rented. */
+  /** Receives the cost that the user accepted, or null for a local run. */
   readonly onStart: (agreedUsd: number | null) => void;
 }
 
@@ -35,9 +34,9 @@ export function StartButton({ plan, isPossible, isNext, onStart }: StartInit) {
       {plan?.ok === true && <Command command={plan.start} />}
       {isAsked && cost !== null && plan?.ok === true && (
         <Ask
-          title="Rent these machines?"
+          title="Launch these instances?"
           yes="Launch"
-          no="Not now"
+          no="Cancel"
           tone="primary"
           command={`${plan.start} --yes`}
           onYes={() => onStart(cost.totalUsd)}

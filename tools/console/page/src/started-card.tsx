@@ -1,5 +1,5 @@
-// What the console started last, in its own words: machines that are being made, and why nothing came of it. Beside a
-// run that goes on it is a few lines; it stays after the end, because what could not be ended is said there.
+// Shows the output of the process that the console started last, such as launch progress or the reason for a failure.
+// The card stays after the run, because it reports resources that could not be cleaned up.
 
 import { useState } from 'preact/hooks';
 import type { StartedView } from '../../protocol.ts';
@@ -7,24 +7,24 @@ import { api } from './api.ts';
 import { Ask } from './ask.tsx';
 import { Card, Chip, Command, Text, type Tone, Trouble } from './parts.tsx';
 
-/** Exit code of what the operator stopped. */
+/** The exit code of a run that the operator stopped. */
 const STOPPED = 105;
 
 function stateOf({ isRunning, hasFailed, exitCode, verb }: StartedView, isForming: boolean): readonly [Tone, string] {
   if (hasFailed && exitCode === STOPPED) return ['calm', 'stopped'];
   if (hasFailed) return ['bad', exitCode === null ? 'ended without a run' : `ended without a run, exit ${exitCode}`];
   if (!isRunning) return exitCode === null ? ['warn', 'killed'] : ['calm', 'over'];
-  if (verb === 'launch') return ['accent', 'at work'];
+  if (verb === 'launch') return ['accent', 'in progress'];
   return ['accent', isForming ? 'forming' : 'running'];
 }
 
 interface StartedCardProps {
   readonly started: StartedView;
-  /** Its swarm is not complete yet. */
+  /** Whether the swarm is still forming. */
   readonly isForming: boolean;
-  /** Nothing else on the page offers it. */
+  /** Whether to show a stop button, because no other part of the page has one. */
   readonly canStop: boolean;
-  /** The question is open: whoever shows the card keeps it for so long. */
+  /** Whether the stop dialog is open. The parent must keep the card mounted meanwhile. */
   readonly isStopAsked: boolean;
   readonly onStopAsked: (isAsked: boolean) => void;
 }
@@ -38,9 +38,9 @@ export function StartedCard({ started, isForming, canStop, isStopAsked, onStopAs
   return (
     <Card title={verb === 'launch' ? 'Launch' : 'Started here'} id="started" aside={<Chip tone={tone}>{state}</Chip>}>
       {said.length > 0 && (
-        <ol class="said scroll" tabIndex={0} aria-label="What it said, oldest first" aria-live="polite">
+        <ol class="said scroll" tabIndex={0} aria-label="Process output, oldest first" aria-live="polite">
           {said.map((line, index) => (
-            // Lines only ever move up
+            // Lines only scroll up.
             <li key={`${index} ${line}`}>
               <Text text={line} max={400} />
             </li>
@@ -58,9 +58,21 @@ export function StartedCard({ started, isForming, canStop, isStopAsked, onStopAs
       <div aria-live="polite">{done !== null && <Command command={done} />}</div>
       {error !== null && <Trouble error={error} />}
       {isStopAsked && (
-        <Ask title="Stop it?" yes="Stop" no="Go on" tone="danger solid" command={null} onYes={stop} onClose={() => onStopAsked(false)}>
-          <p>{verb === 'launch' ? 'What was made so far is ended again, and there is no run.' : 'The nodes leave, and there is no run.'}</p>
-          <p class="dim">In its terminal that is Ctrl-C; the line for another terminal is shown afterwards.</p>
+        <Ask
+          title="Stop this process?"
+          yes="Stop"
+          no="Keep running"
+          tone="danger solid"
+          command={null}
+          onYes={stop}
+          onClose={() => onStopAsked(false)}
+        >
+          <p>
+            {verb === 'launch'
+              ? 'All resources created so far are terminated, and no run takes place.'
+              : 'The nodes exit, and no run takes place.'}
+          </p>
+          <p class="dim">This equals Ctrl-C in its terminal. The equivalent command is shown afterwards.</p>
         </Ask>
       )}
     </Card>

@@ -1,6 +1,6 @@
-// Orders to the run, for who may give them: less, more, any factor, pause, for all groups or one; break; stop. What cannot
-// be taken back is asked for once more; each order names the run that it was given for, which the console may have left
-// by then, and shows the line for a terminal that does the same.
+// The operator controls: scale or pause all groups or one group, inject a fault, or stop the run. Irreversible actions
+// need a confirmation. Each command names its run, in case the console has switched to another, and the equivalent
+// command line is shown.
 
 import { useState } from 'preact/hooks';
 import { words } from '../../../../node/base/shell-words.ts';
@@ -22,7 +22,7 @@ type Stop = Extract<Order, { order: 'stop' }>;
 interface StopChoice {
   readonly name: string;
   readonly request: Stop;
-  /** As far as the page knows it; the answer has the whole line. */
+  /** A preview. The response has the full command line. */
   readonly command: string;
   readonly question: string;
 }
@@ -32,23 +32,23 @@ const stops: readonly StopChoice[] = [
     name: 'Drain and stop',
     request: { order: 'stop', mode: 'drain' },
     command: 'quilt-swarm stop',
-    question: 'Endpoints leave politely, the last figures arrive, and the run ends. It cannot be continued.',
+    question: 'Endpoints leave gracefully, the last metrics are collected, and the run ends. It cannot be resumed.',
   },
   {
     name: 'Stop now',
     request: { order: 'stop', mode: 'now' },
     command: 'quilt-swarm stop --now',
-    question: 'Endpoints are cut off at once, and the run ends. It cannot be continued.',
+    question: 'Endpoints are disconnected immediately, and the run ends. It cannot be resumed.',
   },
 ];
 
-/** The next state says the same, a second later: who presses again before starts from what was ordered. */
+/** Updates the factors optimistically, so that a second click before the next state builds on the first. */
 function showOrder(order: Order): void {
   const { live } = currentModel();
   if (live !== null && order.order === 'scale') change({ live: { ...live, factors: afterOrder(live.factors, order) } });
 }
 
-/** Gives orders to this run one after the other, and keeps their commands. */
+/** Sends commands to a run in sequence, and keeps their equivalent command lines. */
 export function useOrders(runId: string) {
   const [done, setDone] = useState<readonly string[]>([]);
   const [error, setError] = useState<unknown>(null);
@@ -77,7 +77,7 @@ export function Steer({ live, runId }: { live: LiveState; runId: string }) {
   const { board } = live;
   const canStop = board.phase !== 'sealed' && board.phase !== 'draining';
   return (
-    <section class="card steer" aria-label="Steer the run">
+    <section class="card steer" aria-label="Run controls">
       <Load live={live} isPossible={board.phase === 'running' && !isBusy} give={give} />
       <div class="buttons">
         <BreakButton isPossible={board.phase === 'running' && !isBusy} onBreak={(wish) => void give([{ order: 'break', ...wish }])} />
@@ -129,7 +129,7 @@ interface LoadInit {
 
 function Load({ live: { factors }, isPossible, give }: LoadInit) {
   const [group, setGroup] = useState(ALL);
-  // The group of another run is none of this one.
+  // The selected group may not exist in a new run.
   const chosen = factors.some((each) => each.group === group) ? group : ALL;
   const to = (change: (now: GroupFactor) => number) => ordersTo(factors, chosen, change);
   const button = (name: string, orders: readonly Order[]) => (
@@ -181,7 +181,7 @@ const titleOf = (orders: readonly Order[]): string =>
     .map((order) => (order.order === 'scale' ? shown(words('quilt-swarm', 'scale', order.group, String(order.factor))) : ''))
     .join('\n');
 
-/** A number that somebody types is theirs until they set it. */
+/** A field for an arbitrary factor. The typed value is kept until it is submitted. */
 function AnyFactor({ now, isPossible, onFactor }: { now: number | null; isPossible: boolean; onFactor: (factor: number) => void }) {
   const [text, setText] = useState('');
   const factor = Number(text);

@@ -1,5 +1,5 @@
-// Files that a person drops onto the page or chooses: read here, handed to the console one after the other, and what
-// became of each. Tables come first, because a scenario may name them. The only home of the browser's file reader.
+// Reads dropped or selected files and uploads them to the console one by one. Data tables go first, because a scenario
+// may refer to them. This is the only file that uses FileReader.
 
 import { FILE_BYTES_MAX } from '../../bounds.ts';
 import type { AddedView, FileRequest } from '../../protocol.ts';
@@ -9,7 +9,7 @@ const FILES_MAX = 20;
 const TABLE = /\.(csv|tsv|xlsx)$/i;
 
 export interface Taken {
-  /** As it was called where it came from. */
+  /** The original file name. */
   readonly name: string;
   readonly added: AddedView | null;
   readonly error: unknown;
@@ -19,16 +19,16 @@ function base64Of(file: Blob): Promise<string> {
   return new Promise((resolve, reject) => {
     const reader = new FileReader();
     reader.onload = () => resolve(String(reader.result).replace(/^[^,]*,/, ''));
-    reader.onerror = () => reject(new ApiProblem(0, 'this file cannot be read', 'is it a folder, or gone?'));
+    reader.onerror = () => reject(new ApiProblem(0, 'this file cannot be read', 'it may be a folder, or it was deleted'));
     reader.readAsDataURL(file);
   });
 }
 
-/** `more.name` left out: it was pasted. */
+/** `more.name` is omitted for pasted text. */
 export async function takeFile(file: Blob, more: Omit<FileRequest, 'base64'>): Promise<AddedView> {
   const most = `${FILE_BYTES_MAX / 1024 ** 2} MB`;
   if (file.size > FILE_BYTES_MAX)
-    throw new ApiProblem(0, `this file is larger than ${most}`, 'record a shorter visit, or without the contents');
+    throw new ApiProblem(0, `this file is larger than ${most}`, 'record a shorter visit, or omit the response bodies');
   if (file.size === 0) throw new ApiProblem(0, 'this file is empty', '');
   return api.take({ base64: await base64Of(file), ...more });
 }
@@ -45,6 +45,10 @@ export async function takeFiles(files: readonly File[]): Promise<readonly Taken[
     );
   const left = inOrder.length - FILES_MAX;
   if (left > 0)
-    taken.push({ name: `${left} more`, added: null, error: new ApiProblem(0, `${FILES_MAX} files at a time`, 'drop the rest again') });
+    taken.push({
+      name: `${left} more`,
+      added: null,
+      error: new ApiProblem(0, `at most ${FILES_MAX} files can be added at once`, 'drop the remaining files again'),
+    });
   return taken;
 }

@@ -1,5 +1,5 @@
-// Light or dark: as the system says, or as the switch says. Canvases cannot use CSS variables, so the colours of the
-// style sheet are read here, once for each look, and charts are told when they change.
+// The light and dark themes, which follow the system unless the user selects one. Canvases cannot use CSS variables, so
+// the colors are read and cached here, and charts are notified when the theme changes.
 
 export type Theme = 'system' | 'light' | 'dark';
 
@@ -36,7 +36,7 @@ export function onTheme(listener: () => void): () => void {
   return () => void listeners.delete(listener);
 }
 
-/** Value of `--name` now. */
+/** Returns the current value of the CSS variable `--name`. */
 export function tone(name: string): string {
   let value = tones.get(name);
   if (value === undefined) {

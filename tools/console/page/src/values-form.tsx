@@ -1,4 +1,4 @@
-// A form for what the scenario leaves open: its variables, each with what the scenario says of it.
+// The form for the variables of a scenario, with their descriptions.
 
 import { useRef } from 'preact/hooks';
 import type { PlanView } from '../../protocol.ts';
@@ -12,7 +12,7 @@ interface ValuesInit {
   readonly onVariables: (variables: Readonly<Record<string, string>>) => void;
 }
 
-/** A form for what the scenario leaves open. Values that are as written are not sent. */
+/** Values that equal the scenario's defaults are not sent. */
 export function Values({ plan, variables, onVariables }: ValuesInit) {
   const known = useRef<Pick<GoodPlan, 'variables' | 'descriptions'>>({ variables: {}, descriptions: {} });
   if (plan?.ok === true) known.current = plan;

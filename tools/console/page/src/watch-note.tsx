@@ -1,14 +1,14 @@
-// For who may only watch: why, and how a run is steered. Said once, quietly, where the buttons would be.
+// Replaces the run controls in a read-only session, and explains how to get control.
 
 import type { SessionView } from '../../protocol.ts';
 import { Command } from './parts.tsx';
 
 export function WatchNote({ because }: { because: NonNullable<SessionView['watchesBecause']> }) {
-  if (because === 'link') return <p class="watch-note dim">This link only reads: who gave it to you has another one, which steers.</p>;
+  if (because === 'link') return <p class="watch-note dim">This link is read-only. To control the run, you need an operator link.</p>;
   return (
     <p class="watch-note dim">
-      <span>This page only watches: the operator&#39;s key is not where it is served. Who has the key steers with</span>{' '}
-      <Command command="quilt-swarm console TICKET --key operator.key" /> <span>or on the page of the node that made the swarm.</span>
+      <span>This page is read-only, because its console has no operator key. With the key, control the run with</span>{' '}
+      <Command command="quilt-swarm console TICKET --key operator.key" /> <span>or from the page of the node that created the swarm.</span>
     </p>
   );
 }

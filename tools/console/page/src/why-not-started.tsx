@@ -1,14 +1,14 @@
-// Why the button that starts the run is off, in words beside it: who cannot see that it is pale, or what stands red
-// further up, still knows what to mend.
+// Explains next to the start button why it is disabled, so that the reason does not depend on color or on messages
+// further up.
 
 import type { PlanView } from '../../protocol.ts';
 
 const LINES_MAX = 5;
 
 export function WhyNotStarted({ plan, isLoadWrong }: { plan: PlanView | null; isLoadWrong: boolean }) {
-  if (isLoadWrong) return <span class="bad">Cannot start: how many people, or how long, cannot be read.</span>;
+  if (isLoadWrong) return <span class="bad">Cannot start: the number of virtual users, the rate or the duration is invalid.</span>;
   if (plan === null || (plan.ok && plan.unplaceable.length === 0)) return null;
-  return <span class="bad">Cannot start: {plan.ok ? 'some of the load has no place, the plan says why' : wordsOf(plan)}.</span>;
+  return <span class="bad">Cannot start: {plan.ok ? 'some of the load cannot be placed; see the plan' : wordsOf(plan)}.</span>;
 }
 
 function wordsOf({ problems }: Extract<PlanView, { ok: false }>): string {

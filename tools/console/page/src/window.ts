@@ -1,5 +1,4 @@
-// Which stretch of the run the charts show: the last minutes, which move on, or a fixed stretch that a person went to.
-// All charts share one. Pure but for telling its listeners.
+// The time range that all charts show. It either follows the run or stays where the user has panned to.
 
 export interface Stretch {
   readonly fromMs: number;
@@ -9,10 +8,10 @@ export interface Stretch {
 const SPAN_MIN_MS = 10_000;
 
 export class ChartWindow {
-  /** Null = the whole run. */
+  /** Null shows the whole run. */
   spanMs: number | null = null;
   isFollowing = true;
-  /** While it is dragged or turned: pictures may be coarser then, and are drawn once more at rest. */
+  /** True while the user drags. Charts are then drawn at a lower resolution, and redrawn afterwards. */
   isMoving = false;
   #toMs = 0;
   #firstMs = 0;
@@ -25,7 +24,7 @@ export class ChartWindow {
     return { fromMs, toMs: Math.max(toMs, fromMs + SPAN_MIN_MS) };
   }
 
-  /** The newest point that there is. */
+  /** The time of the newest point. */
   get lastMs(): number {
     return this.#lastMs;
   }
@@ -35,12 +34,12 @@ export class ChartWindow {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** What is drawn over the pictures is another: they are drawn again. */
+  /** Notifies the listeners, which redraw the charts. */
   changed(): void {
     for (const listener of this.#listeners) listener();
   }
 
-  /** There are points from here to there now. */
+  /** Sets the time range for which data exists. */
   extend(firstMs: number, lastMs: number): void {
     this.#firstMs = firstMs;
     this.#lastMs = Math.max(firstMs, lastMs);
@@ -72,7 +71,7 @@ export class ChartWindow {
     this.changed();
   }
 
-  /** `factor` below 1 shows less; `atShare` of the width stays where it is. */
+  /** A `factor` below 1 zooms in. The point at this fraction of the width stays fixed. */
   zoom(factor: number, atShare = 1): void {
     const { fromMs, toMs } = this.stretch;
     const wholeMs = Math.max(SPAN_MIN_MS, this.#lastMs - this.#firstMs);
