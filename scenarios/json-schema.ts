@@ -1,6 +1,6 @@
-// The JSON Schema that editors use (yaml-language-server): generated from the same shapes that validate, with each
-// endpoint type's options under `behavior:` when that type is chosen. Wherever something other than text is wanted,
-// ${vars.X} may stand as well.
+// Generates the JSON Schema for editors (yaml-language-server) from the same zod schemas that validate scenarios. The
+// options of each endpoint type apply under `behavior:` when that type is selected. ${vars.X} is also allowed wherever
+// a value other than plain text is expected.
 
 import { z } from 'zod';
 import type { FaultRegistry } from '../node/faults/fault.ts';
@@ -11,7 +11,7 @@ type Json = { [key: string]: unknown };
 
 const isJson = (value: unknown): value is Json => typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** Draft 2020-12. Deterministic: the committed file is compared with it by a test. */
+/** Draft 2020-12. The output is deterministic, because a test compares it with the committed file. */
 export function editorSchema(kinds: readonly EndpointKind[], faultTypes: FaultRegistry): Json {
   const typeFields = [...faultTypes.values()].map(({ type, options, summary }) => [type, options.optional().describe(summary)]);
   const whole = generate(scenarioShape.extend({ faults: faultsShapeOf(Object.fromEntries(typeFields)) }), 'scenario');
@@ -29,11 +29,11 @@ export function editorSchema(kinds: readonly EndpointKind[], faultTypes: FaultRe
   return { ...whole, title: 'quilt-swarm scenario', $defs: parts };
 }
 
-/** The text of scenarios/scenario.schema.json. */
+/** Returns the contents of scenarios/scenario.schema.json. */
 export const editorSchemaText = (kinds: readonly EndpointKind[], faultTypes: FaultRegistry): string =>
   `${JSON.stringify(editorSchema(kinds, faultTypes), null, 2)}\n`;
 
-/** What is used more than once stands under $defs, with names that are this schema's alone. */
+/** Reused schemas go under $defs, with names that are unique to this schema. */
 function generate(schema: z.ZodType, name: string): Json {
   const whole = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'ref' });
   const text = JSON.stringify(allowVariables(whole)).replaceAll(/(?<=["/])__schema(\d+)(?=")/g, `${name}$1`);

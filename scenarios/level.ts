@@ -1,6 +1,7 @@
-// A scenario made level, for a search of capacity: every group goes to a multiple of its peak and stays there, so that a
-// scale order means one load. Faults are left out, and no threshold aborts, since the search breaks them on purpose. The
-// result is ordinary text, which every node reads and the run folder keeps.
+// Rewrites a scenario to a constant load for a capacity search. Every group ramps to a multiple of its peak and holds
+// it, so that a scale command corresponds to one load level. Faults are removed, and thresholds do not abort, because
+// the search violates them on purpose. The result is ordinary scenario text that every node reads and the run folder
+// keeps.
 
 import { isAlias, isMap, isNode, isScalar, parseDocument, visit } from 'yaml';
 import type { ValidGroup, ValidScenario } from '../node/plan/scenario-types.ts';
@@ -8,11 +9,11 @@ import { peakOf } from '../node/plan/shape.ts';
 import { FAULT_METRICS } from '../node/report/fault-metrics.ts';
 
 export interface Level {
-  /** Of each group's peak. */
+  /** Multiple of each group's peak. */
   readonly factor: number;
   readonly rampMs: number;
   readonly holdMs: number;
-  /** Left out: as the scenario has it. */
+  /** If omitted, the scenario's own setting is kept. */
   readonly shardEndpoints?: number | undefined;
 }
 
@@ -23,10 +24,10 @@ function loadOf({ load, perMeeting }: ValidGroup, { factor, rampMs, holdMs }: Le
   return perMeeting > 0 ? { shape } : { endpoints: Math.ceil(level), shape };
 }
 
-/** `scenario` is what `text` was read as. */
+/** `scenario` is the parsed form of `text`. */
 export function writeLevel(text: string, scenario: ValidScenario, level: Level): string {
   const document = parseDocument(text);
-  // An anchor may stand in what is replaced.
+  // Expand aliases first, because an anchor may be in a part that is replaced.
   visit(document, {
     Node(_, node) {
       const copy = isAlias(node) ? node.resolve(document)?.clone() : undefined;

@@ -1,6 +1,6 @@
-// Which names ${...} may use where: provisioning knows the meeting's index, teardown also what provisioning saved, and
-// a behaviour knows its endpoint, its meeting, its data row and the endpoint type's own names. Works on the file as
-// written, before anything was judged.
+// Determines which ${...} names are in scope at each position of a scenario. Provisioning has the meeting's index, and
+// teardown also has the values that provisioning captured. A behavior has its endpoint, its meeting, its data row and
+// the names of its endpoint type. This works on the file as written, before validation.
 
 import type { DataTable } from '../node/plan/scenario-types.ts';
 import { type Mapping, mappingOf } from './check-shape.ts';
@@ -24,9 +24,9 @@ export function namesAt(root: Mapping, tables: ReadonlyMap<string, DataTable>, k
 
 interface GroupNames {
   readonly behavior: Mapping;
-  /** Known everywhere in the behaviour. */
+  /** Names available everywhere in the behavior. */
   readonly general: readonly string[];
-  /** Of the endpoint type. */
+  /** Names that the endpoint type defines. */
   readonly own: readonly string[];
 }
 
@@ -39,7 +39,7 @@ function namesOfGroup(
   const kind = kinds.find(({ type }) => type === group.type);
   const hasMeetings = group.perMeeting !== undefined || (group.meetings !== undefined && group.meetings !== 'none');
   const table = tables.get(String(group.data));
-  // Of a table that could not be read nobody knows the columns.
+  // The columns of an unreadable table are unknown, so any name is accepted.
   const columns = table === undefined && group.data !== undefined ? ['data.'] : (table?.columns ?? []).map((column) => `data.${column}`);
   return {
     behavior: mappingOf(group.behavior ?? group.behaviour),
@@ -51,29 +51,29 @@ function namesOfGroup(
       'endpoint.life',
       'group.name',
     ],
-    // A type that does not say which names it has of its own, or that is unknown, is not second-guessed about messages.
+    // If the type is unknown or does not list its names, any message.* name is accepted.
     own: kind?.names ?? ['message.'],
   };
 }
 
 /**
- * What has a value in a call of `before` or `after`: what calls before it captured, and nothing that belongs to
- * messages. Null for every other place.
+ * Returns the names in scope in a `before` or `after` request: the captures of earlier requests, but no message names.
+ * Returns null for any other position.
  */
 function capturedBefore(behavior: Mapping, [list, index, key]: readonly PropertyKey[]): string[] | null {
   const calls = list === 'before' || list === 'after' ? behavior[list] : null;
   if (!Array.isArray(calls) || typeof index !== 'number') return null;
   const own: unknown = calls[index];
-  // Captures are taken one after the other, and are there when a call is repeated.
+  // A request's own captures are in scope for its later captures, and when it is repeated.
   const knowsOwn = key === 'captures' || key === 'save' || mappingOf(own).repeat !== undefined;
   const { after: _, ...sooner } = behavior;
   return [...(list === 'after' ? captures(sooner) : []), ...captures(calls.slice(0, index)), ...(knowsOwn ? captures(own) : [])];
 }
 
-/** Others are refused, and nothing can refer to them. */
+/** Other names are rejected and cannot be referenced. */
 const isNameOfCapture = (name: string): boolean => /^[A-Za-z_][\w.-]*$/.test(name);
 
-/** Names under every `captures:` or `save:` of a behaviour, wherever it stands. */
+/** Returns the names under every `captures:` or `save:` of a behavior, at any depth. */
 function captures(written: unknown): string[] {
   if (Array.isArray(written)) return written.flatMap(captures);
   return Object.entries(mappingOf(written)).flatMap(([key, value]) =>

@@ -1,12 +1,12 @@
-// Values that some program spoilt on their way into a table. They are texts like others, and go out as they stand: a
-// person has to know, because a target that refuses 4.91711E+11 looks broken.
+// Detects values that a program corrupted while exporting a table. They are still sent unchanged, but the user is
+// warned, because a target that rejects 4.91711E+11 would look broken.
 
 import type { Problem } from '../node/base/errors.ts';
 import type { Rows } from '../node/plan/scenario-types.ts';
 
-/** What is looked at: a million rows were all saved by the same program. */
+/** Only the first rows are examined, because the same program saved all of them. */
 const ROWS_MAX = 10_000;
-/** Longer ones are texts of their own, and not worth the time. */
+/** Longer values are free text and are not examined. */
 const LENGTH_MAX = 200;
 const SHOWN_MAX = 40;
 
@@ -19,34 +19,34 @@ interface Kind {
 const KINDS: readonly Kind[] = [
   {
     isOdd: /^[+-]?\d[.,]\d+E\+?\d+$/i,
-    message: (value) => `${value} has lost digits: spreadsheets save long numbers as they show them`,
-    hint: 'give the column the format 0 or text, and save again',
+    message: (value) => `${value} has lost digits: spreadsheets save long numbers as they display them`,
+    hint: 'format the column as 0 or as text, and save again',
   },
   {
-    // English and German; and a column that was too narrow.
+    // Error values in English and German, and the #### of a column that was too narrow.
     isOdd: /^#(N\/A|NV|(REF|BEZUG|VALUE|WERT|DIV\/0|NUM|ZAHL|NULL|SPILL|CALC)!|NAME\?|#{2,})$/,
-    message: (value) => `${value} is what a spreadsheet shows for a value that it does not have`,
-    hint: 'correct the cell, or take the row out',
+    message: (value) => `${value} is a spreadsheet error value`,
+    hint: 'correct the cell, or remove the row',
   },
   {
     isOdd: /^(\\N|NULL|\[NULL\]|<null>|nan|NaN|None|undefined)$/,
-    message: (value) => `${value} is a text like others`,
-    hint: 'leave the field empty if it means that there is nothing',
+    message: (value) => `${value} is read as literal text`,
+    hint: 'leave the field empty if it has no value',
   },
   {
     isOdd: /^'[+=@\d-][^']*$/,
-    message: (value) => `the apostrophe of ${value} is a part of it`,
-    hint: 'take it out if it was for a spreadsheet',
+    message: (value) => `the apostrophe in ${value} is part of the value`,
+    hint: 'remove it if it was only meant for a spreadsheet',
   },
   {
     isOdd: /^\d{5,}\.0$/,
-    message: (value) => `${value} was a number to the program that saved it`,
-    hint: 'save the column as text, and it has neither .0 nor lost zeros',
+    message: (value) => `${value} was treated as a number by the program that saved it`,
+    hint: 'save the column as text to avoid the .0 and keep leading zeros',
   },
   {
-    // UTF-8 that was read as Latin; letters that an encoding did not have.
+    // UTF-8 that was decoded as Latin-1, or letters that an encoding could not represent.
     isOdd: /[\u00c2-\u00c5][\u0080-\u00bf]|\u00e2\u20ac|\ufffd|^[\p{L}? -]*\p{L}\?\p{Ll}[\p{L}? -]*$/u,
-    message: (value) => `'${value}' was spoilt by an encoding before it came here`,
+    message: (value) => `'${value}' was corrupted by an earlier encoding conversion`,
     hint: 'export it again as UTF-8',
   },
   {
@@ -56,17 +56,17 @@ const KINDS: readonly Kind[] = [
   },
 ];
 
-/** The first of each kind; `lineOf` a row's place in the file. */
+/** Reports the first cell of each kind. `lineOf` returns a row's line in the file. */
 export function oddCells(columns: readonly string[], rows: Rows, lineOf: (row: number) => number): Omit<Problem, 'file'>[] {
   const notes: Omit<Problem, 'file'>[] = [];
   const missing = new Set(KINDS);
   for (let row = 0; row < Math.min(rows.length, ROWS_MAX) && missing.size > 0; row++) {
     const values = rows.at(row)!;
     if (values.length > 1 && values.every((value, column) => value === columns[column])) {
-      const message = 'the names of the columns are here again, and are read as a row like the others';
+      const message = 'the header is repeated here, and is read as a data row';
       return [
         ...notes,
-        { code: 'QUILT_DATA_ODD', line: lineOf(row), column: 1, message, hint: 'take them out where files were put together' },
+        { code: 'QUILT_DATA_ODD', line: lineOf(row), column: 1, message, hint: 'remove the repeated headers of concatenated files' },
       ];
     }
     values.forEach((value, column) => {

@@ -1,7 +1,7 @@
-// Scenario text -> ValidScenario, or every problem of the file at once. Order: YAML, variables, targets, data,
-// references, then section by section and group by group against the schema, then what spans sections. A section that
-// fails does not stop the others from being judged; problems that merely follow from another (a variable without a
-// value) are left out. Pure: files and machine facts come in through `files`.
+// Parses scenario text to a ValidScenario, or returns all problems of the file together. The order is YAML, variables,
+// targets, data and references, then each section and group against its schema, and then the checks across sections. An
+// invalid section does not stop the others from being validated, and problems that only follow from another, such as a
+// variable without a value, are omitted. The function is pure: all file access goes through `files`.
 
 import type { ZodType, z } from 'zod';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
@@ -34,16 +34,16 @@ import { withTotal } from './total.ts';
 import { pathKey, type Resolved, resolveTargets, resolveVariables, type Substituted, substituteTree } from './variables.ts';
 
 export interface ParseOptions {
-  /** What -e gave. */
+  /** Variables passed with -e. */
   readonly variables?: Readonly<Record<string, string>>;
   readonly endpointTypes: readonly EndpointKind[];
-  /** Without them the timetable is passed over: a worker has no use for it. */
+  /** If omitted, the fault schedule is skipped, because a worker does not need it. */
   readonly faultTypes?: FaultRegistry;
-  /** The scenario's folder; without it every file is missing. */
+  /** Access to the scenario's folder. If omitted, every file is missing. */
   readonly files?: ScenarioFiles;
 }
 
-/** What all steps share: the tree after substitution, and the list that they add to. */
+/** State shared by all steps: the tree after substitution, and the findings. */
 interface Work extends Checking {
   readonly tree: Mapping;
   readonly substituted: Substituted;
@@ -54,8 +54,8 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   if (!source.ok) return source;
   const root = source.value.value;
   if (typeof root !== 'object' || root === null || Array.isArray(root)) {
-    const hint = 'begin with name:, groups: ...; quilt-swarm new writes a starter';
-    return fail({ code: 'QUILT_SCENARIO_TYPE', file: fileName, line: 1, column: 1, message: 'a scenario is a map of keys', hint });
+    const hint = 'start with name: and groups:; quilt-swarm new creates a starter scenario';
+    return fail({ code: 'QUILT_SCENARIO_TYPE', file: fileName, line: 1, column: 1, message: 'a scenario must be a map of keys', hint });
   }
   const usedFiles = new Set<string>();
   const files = watched(options.files ?? NO_FILES, usedFiles);
@@ -82,7 +82,7 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   });
 }
 
-/** Unknown and missing sections. */
+/** Reports unknown top-level keys. */
 function checkTopLevel({ tree, findings }: Work): void {
   const known = keysAt(scenarioShape, []);
   for (const key of Object.keys(tree)) {
@@ -91,7 +91,7 @@ function checkTopLevel({ tree, findings }: Work): void {
       path: [key],
       part: 'key',
       code: 'QUILT_SCENARIO_UNKNOWN_KEY',
-      message: 'is not known here',
+      message: 'is not a known key here',
       hint: hintForKey(key, known),
     });
   }
@@ -212,7 +212,7 @@ function groupsOf(work: Work, facts: GroupFacts): { groups: ValidGroup[]; emitte
 
 function behaviorOf(work: Work, kind: EndpointKind, raw: Mapping, path: readonly string[], facts: GroupFacts): Behavior | null {
   const before = work.findings.length;
-  // As the British write it.
+  // Accepts the British spelling.
   const key = raw.behavior === undefined && raw.behaviour !== undefined ? 'behaviour' : 'behavior';
   const options = check(work, kind.options, raw[key] ?? {}, [...path, key]);
   if (work.findings.length > before) return null;
@@ -222,7 +222,7 @@ function behaviorOf(work: Work, kind: EndpointKind, raw: Mapping, path: readonly
   return behavior;
 }
 
-/** Findings with file, line, column and key; those that follow from a variable without a value are left out. */
+/** Adds the file, line, column and key to findings. Findings caused by a variable without a value are omitted. */
 function placed({ substituted }: Work, findings: readonly Finding[], source: Source, file: string): Problem[] {
   const problems: Problem[] = [];
   for (const finding of findings) {
@@ -240,7 +240,7 @@ function placed({ substituted }: Work, findings: readonly Finding[], source: Sou
   });
 }
 
-/** Notes which files a scenario turned out to need, so that the bundle can carry them. */
+/** Records which files a scenario uses, so that the bundle can include them. */
 function watched(files: ScenarioFiles, used: Set<string>): ScenarioFiles {
   const note = (path: string, isThere: boolean): boolean => {
     if (isThere) used.add(path);

@@ -1,6 +1,6 @@
-// Problems as a person reads them at two in the morning: one line each, where first, then what, then what to do. The
-// same format for a terminal and for a log; with colour only the place and the hint are set apart. Sorted by line, so
-// that the list can be worked off top down.
+// Formats problems with one line each: the position, the error, and then the hint. Terminals and logs use the same
+// format, and color only highlights the position and the hint. Problems are sorted by line, so that they can be fixed
+// from top to bottom.
 
 import { clean } from '../node/base/clean-text.ts';
 import type { Problem } from '../node/base/errors.ts';
@@ -18,13 +18,13 @@ export function renderProblem(problem: Problem, withColor = false): string {
   return [paint(RED, place), clean(problem.key ?? ''), clean(problem.message), hint].filter((part) => part !== '').join('  ');
 }
 
-/** What a person may want to know of a file that was read. */
+/** Formats an informational note about a file. */
 export const renderNote = (note: Problem): string => `note: ${renderProblem(note)}`;
 
-/** With more, the file is another thing than it was taken for. */
+/** More problems than this usually mean that the file is of the wrong kind. */
 const PROBLEMS_SHOWN = 50;
 
-/** In the order of the file, and a last line that counts all. */
+/** Formats the problems in file order, followed by a line with their count. */
 export function renderProblems(problems: readonly Problem[], withColor = false): string {
   const lines = sortProblems(problems)
     .slice(0, PROBLEMS_SHOWN)
@@ -35,14 +35,14 @@ export function renderProblems(problems: readonly Problem[], withColor = false):
   return [...lines, `${problems.length} ${problems.length === 1 ? 'problem' : 'problems'}${where}`].join('\n');
 }
 
-/** By file and line; problems without a line (of the command line) come first. Stable. */
+/** Stable sort by file and line. Problems without a line, such as those of the command line, come first. */
 export function sortProblems(problems: readonly Problem[]): Problem[] {
   return [...problems].sort(
     (a, b) => (a.file ?? '').localeCompare(b.file ?? '') || (a.line ?? 0) - (b.line ?? 0) || (a.column ?? 0) - (b.column ?? 0),
   );
 }
 
-/** `groups`, `viewers`, `shape`, 1 -> `groups.viewers.shape[1]`; keys that are no words are quoted. */
+/** Formats a key path: `groups`, `viewers`, `shape`, 1 becomes `groups.viewers.shape[1]`. Keys with special characters are quoted. */
 export function keyText(path: readonly PropertyKey[]): string {
   let text = '';
   for (const step of path) {

@@ -1,19 +1,19 @@
-// A whole scenario from a single address, for a first result in one line: the endpoint type follows the scheme. It is
-// ordinary text, kept in the run folder, and what a person goes on with.
+// Generates a complete scenario from a single address, so that a first run takes one command. The URL scheme selects
+// the endpoint type. The result is ordinary scenario text that is saved in the run folder as a starting point.
 
 import { formatDuration } from '../node/base/duration.ts';
 import { plainName } from '../node/base/plain-name.ts';
 
-/** Addresses that a run can begin with in place of a file. */
+/** Returns true for an address that can be run in place of a scenario file. */
 export const isAddress = (text: string): boolean => /^(https?|wss?|sips?|h323|wh[ie]ps?):/i.test(text);
 
 export const QUICK_USERS = 10;
 export const QUICK_MS = 30_000;
-/** Of the load, up to ten seconds: nobody's users all come in one moment. */
+/** Fraction of the run spent ramping up, at most ten seconds, because real users do not all arrive at once. */
 const RAMP_SHARE = 0.2;
 const RAMP_MS_MAX = 10_000;
 
-/** Stages of a load that grows, and then stays for the rest of the time. */
+/** Returns the durations of a ramp-up and of a hold for the remaining time. */
 export function quickStages(lengthMs: number): { readonly ramp: string; readonly hold: string } {
   const rampMs = Math.min(RAMP_MS_MAX, Math.round(lengthMs * RAMP_SHARE));
   return { ramp: formatDuration(rampMs), hold: formatDuration(lengthMs - rampMs) };
@@ -28,10 +28,10 @@ export interface QuickInit {
 const escaped = (text: string): string => text.replaceAll("'", "''").replaceAll('${', () => '$${');
 const quoted = (text: string): string => `'${escaped(text)}'`;
 
-/** A scenario's parts, in lines without their indentation: what is written around them is the caller's. */
+/** The parts of a scenario as unindented lines, which the caller assembles. */
 export interface QuickParts {
   readonly name: string;
-  /** As YAML has it. */
+  /** Quoted for YAML. */
   readonly target: string;
   readonly type: string;
   readonly load: string;
@@ -42,7 +42,7 @@ export interface QuickParts {
 
 export function quickParts(written: string, init: QuickInit): QuickParts {
   const scheme = written.slice(0, written.indexOf(':')).toLowerCase();
-  // A stream has one publisher.
+  // A stream has only one publisher.
   const { endpoints = scheme.startsWith('whip') ? 1 : QUICK_USERS, rate, for: lengthMs = QUICK_MS } = init;
   const address = written.replace(/^wh[ie]ps?/i, scheme.endsWith('s') ? 'https' : 'http');
   const { host, origin, path } = partsOf(address);
@@ -67,7 +67,7 @@ targets:
 groups:
   people:
     type: ${type}
-    load: ${load}${stay === null ? '' : `\n    stay: ${stay}                # at most: who is done leaves before`}
+    load: ${load}${stay === null ? '' : `\n    stay: ${stay}                # maximum: an endpoint that finishes leaves earlier`}
     behavior:
 ${behavior.map((line) => `      ${line}`).join('\n')}
 thresholds:
@@ -75,14 +75,14 @@ ${thresholds.map((line) => `  ${line}`).join('\n')}
 `;
 }
 
-/** For a run, whose scenario is shown and stored: a password in the address becomes a variable, as if given with -e. */
+/** For a run, whose scenario is shown and stored. A password in the address becomes a variable, as if passed with -e. */
 export function quickRun(address: string, init: QuickInit): { readonly text: string; readonly variables: Record<string, string> } {
   const text = quickScenario(address, init);
   const [, password] = /^[a-z]+:(?:\/\/)?[^:/?#]*:([^/?#]+)@/i.exec(address) ?? [];
   if (password === undefined) return { text, variables: {} };
   const without = text.replaceAll(`:${escaped(password)}@`, () => ':${vars.password}@');
   return {
-    text: `${without}variables:\n  password: { required: true }   # -e password=..., as it stands in a URL\n`,
+    text: `${without}variables:\n  password: { required: true }   # -e password=..., URL-encoded\n`,
     variables: { password },
   };
 }
@@ -101,7 +101,7 @@ function partsOf(address: string): Parts {
   return { host, origin: isCall ? `${scheme}:${host}` : `${scheme}://${authority}`, path: rest.slice(authority.length) || '/' };
 }
 
-/** DASH too: its viewers say that they cannot play it, where a test of the manifest as a page would pass. */
+/** Includes DASH, so that viewers report it as unsupported. Testing the manifest as a plain page would pass misleadingly. */
 const isStream = (path: string): boolean => /\.(m3u8?|mpd)([?#;]|$)|\bformat=(m3u8|mpd)/i.test(path);
 
 type Kind = readonly [type: string, behavior: readonly string[], thresholds: readonly string[]];
@@ -109,12 +109,13 @@ type Kind = readonly [type: string, behavior: readonly string[], thresholds: rea
 function kinds(scheme: string, { address, path, isArrival }: { address: string; path: string; isArrival: boolean }): Kind {
   if (scheme.startsWith('wh')) {
     const name = scheme.slice(0, 4);
-    // A stream that stands still loses no packets; and `webrtc_frozen` would fail one of sound alone, for want of samples.
+    // The bit rate threshold catches a stalled stream, which loses no packets. `webrtc_frozen` would fail an audio-only
+    // stream for lack of samples.
     const quality = name === 'whip' ? ['webrtc_dropped: rate<1%'] : ['webrtc_unrepaired: rate<1%', 'webrtc_bitrate: p(5)>0'];
     return ['webrtc', [`${name}:`, `  url: ${quoted(address)}`], ['webrtc_join_failed: rate<1%', 'webrtc_join: p(95)<5000', ...quality]];
   }
   if (scheme.startsWith('http') && isStream(path)) {
-    const repeat = isArrival ? [] : ['repeat: true              # a recording may be shorter than the run'];
+    const repeat = isArrival ? [] : ['repeat: true              # an on-demand stream may be shorter than the run'];
     return [
       'hls',
       [`url: ${quoted(address)}`, ...repeat],
@@ -122,7 +123,7 @@ function kinds(scheme: string, { address, path, isArrival }: { address: string; 
     ];
   }
   if (scheme.startsWith('http')) {
-    const pace = isArrival ? 'repeat: 1' : 'think: 1s                 # between the requests of one person';
+    const pace = isArrival ? 'repeat: 1' : 'think: 1s                 # between the requests of one virtual user';
     return [
       'http',
       ['baseUrl: ${targets.service}', pace, 'requests:', `  - url: ${quoted(path)}`],
@@ -130,7 +131,7 @@ function kinds(scheme: string, { address, path, isArrival }: { address: string; 
     ];
   }
   if (scheme.startsWith('ws')) {
-    // It lets nobody in who does not speak it.
+    // A Socket.IO server rejects clients that do not use its protocol.
     const protocol = /\/socket\.io(\/|\?|$)|[?&]EIO=\d/.test(path) ? ['protocol: socket.io'] : [];
     return ['websocket', [`url: ${quoted(address)}`, ...protocol], ['ws_connect_failed: rate<1%', 'ws_connecting: p(95)<2000']];
   }

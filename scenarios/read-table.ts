@@ -1,4 +1,4 @@
-// A file of data:, whatever program saved it: a workbook, or text in whatever encoding, separated by whatever it is.
+// Reads a file listed under `data:`, which can be an .xlsx workbook or delimited text in any encoding.
 
 import { magicOf, utf8Of } from '../node/base/decode-text.ts';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
@@ -30,17 +30,16 @@ function sheetIn(bytes: Uint8Array, wanted: string | undefined): ReadGrid {
   if (!book.ok) return book;
   const { grid, notes, sheet, sheets } = book.value;
   const isChoice = wanted === undefined && sheets.length > 1;
-  const message = `the sheet ${sheet} was read, of ${sheets.join(', ')}`;
+  const message = `read the sheet ${sheet}; the workbook has ${sheets.join(', ')}`;
   return ok({
     grid,
-    notes: [...(isChoice ? [{ code: 'QUILT_DATA_SHEET', message, hint: 'sheet: NAME takes another' } as const] : []), ...notes],
+    notes: [...(isChoice ? [{ code: 'QUILT_DATA_SHEET', message, hint: 'select another one with sheet: NAME' } as const] : []), ...notes],
   });
 }
 
 function csvIn(bytes: Uint8Array, { delimiter, encoding }: TableFile): ReadGrid {
   const decoded = utf8Of(bytes, encoding);
-  if (!decoded.ok)
-    return fail(...decoded.problems.map((problem) => ({ ...problem, hint: 'save it as "CSV UTF-8", or say its encoding:' })));
+  if (!decoded.ok) return fail(...decoded.problems.map((problem) => ({ ...problem, hint: 'save it as "CSV UTF-8", or set encoding:' })));
   const { bytes: written, guess } = decoded.value;
   const { from, separator, isJson } = sniffCsv(written);
   if (isJson) return fail({ code: 'QUILT_DATA', line: 1, message: 'is JSON, not a table', hint: 'save it as CSV or .xlsx' });
@@ -48,7 +47,7 @@ function csvIn(bytes: Uint8Array, { delimiter, encoding }: TableFile): ReadGrid 
   return grid.ok ? ok({ grid: grid.value, notes: guess === null ? [] : [guessNote(guess)] }) : grid;
 }
 
-/** What a person needs to see whether the guess is right. */
+/** A note with a sample, so that the user can check the detected encoding. */
 export const guessNote = ({ encoding, line, sample }: { encoding: string; line: number; sample: string }): Problem => ({
   code: 'QUILT_ENCODING',
   line,

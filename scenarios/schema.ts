@@ -1,7 +1,7 @@
-// The scenario language: every key that a person may write, its type and its meaning. Objects are strict: a misspelt
-// key is an error, not a default. What needs more than one place to judge (a threshold's metric, unique rows, the
-// length of the run) is in check-*.ts; what an endpoint type understands under `behavior:` is that type's own schema.
-// The JSON Schema for editors is generated from here.
+// The schema of a scenario file: every key with its type and description. Objects are strict, so a misspelled key is an
+// error. Checks that span several keys (a threshold's metric, unique rows, the length of the run) are in check-*.ts,
+// and each endpoint type defines the schema of its `behavior:`. The JSON Schema for editors is generated from this
+// file.
 
 import { z } from 'zod';
 import { isEncoding } from '../node/base/decode-text.ts';
@@ -10,11 +10,11 @@ import type { HostPick } from '../node/plan/fault-types.ts';
 import { mixShape } from '../node/plan/impairment.ts';
 import { durationShape, type Spread, statusesShape, thinkShape } from '../node/plan/option-shapes.ts';
 
-/** Names become tag values, template names and file names. */
+/** Names are used as tag values, template names and file names. */
 const nameShape = z.string().regex(/^[A-Za-z_][\w-]{0,62}$/, 'must be a name: letters, digits, _ and -, not starting with a digit');
 const labelsShape = z.record(nameShape, z.union([z.string(), z.number(), z.boolean()]).transform(String));
 
-/** Positive time. */
+/** A positive duration. */
 const lengthShape = durationShape.refine((ms) => ms > 0, { message: 'must be longer than 0s' });
 
 const scalarShape = z.union([z.string(), z.number(), z.boolean()]);
@@ -24,26 +24,29 @@ export const variableShape = z.union([
   z.strictObject({
     default: scalarShape.optional(),
     description: z.string().optional(),
-    required: z.boolean().optional().describe('Must be given with -e NAME=VALUE.'),
-    type: z.enum(['string', 'number', 'boolean']).optional().describe('Only without a default; string if not said.'),
+    required: z.boolean().optional().describe('The value must be passed with -e NAME=VALUE.'),
+    type: z.enum(['string', 'number', 'boolean']).optional().describe('Type of a variable that has no default. Defaults to string.'),
   }),
 ]);
 
-export const targetShape = z.string().min(1).describe('Base URL (or host:port). Becomes ${targets.NAME}; load goes nowhere else.');
+export const targetShape = z
+  .string()
+  .min(1)
+  .describe('Base URL or host:port, available as ${targets.NAME}. Load is sent only to the listed targets.');
 
 export const dataShape = z.strictObject({
-  file: z.string().min(1).describe('CSV with a header line, or an .xlsx workbook; relative to the scenario.'),
+  file: z.string().min(1).describe('A CSV file with a header line, or an .xlsx workbook. The path is relative to the scenario.'),
   unique: z
     .boolean()
     .default(false)
-    .describe('Every endpoint slot gets a row of its own; too few rows are an error. Default: rows go round.'),
-  delimiter: z.string().length(1).optional().describe('Between the fields of a CSV; seen from the file when it is not said.'),
+    .describe('Gives every endpoint slot its own row; too few rows are an error. By default, rows are reused round-robin.'),
+  delimiter: z.string().length(1).optional().describe('Field separator of a CSV file. By default, it is detected from the file.'),
   encoding: z
     .string()
     .refine(isEncoding, { message: 'is not a known encoding' })
     .optional()
-    .describe('Of a CSV that is not Unicode, e.g. windows-1251.'),
-  sheet: z.string().optional().describe('Of a workbook; the first one that is not hidden when it is not said.'),
+    .describe('Encoding of a CSV file that is not Unicode, e.g. windows-1251.'),
+  sheet: z.string().optional().describe('Sheet of a workbook. Defaults to the first visible sheet.'),
 });
 
 const meetingCallFields = {
@@ -51,7 +54,7 @@ const meetingCallFields = {
   ...linkFields,
   url: wholeUrlShape,
   timeout: lengthShape.default(10_000),
-  rate: z.number().positive().max(10_000).default(50).describe('Calls per second of one worker.'),
+  rate: z.number().positive().max(10_000).default(50).describe('Requests per second per worker.'),
 };
 
 export const provisionShape = z
@@ -76,17 +79,19 @@ export const teardownShape = z
 
 export const meetingsShape = z.strictObject({
   count: z.int().min(1).max(1_000_000),
-  provision: provisionShape.optional().describe('The call that makes one meeting. Without it, meetings exist already or need no making.'),
-  teardown: teardownShape.optional().describe('The call that removes one meeting at the end.'),
+  provision: provisionShape
+    .optional()
+    .describe('The HTTP request that creates one meeting. Omit it if the meetings already exist or need no setup.'),
+  teardown: teardownShape.optional().describe('The HTTP request that deletes one meeting at the end of the run.'),
 });
 
-/** `200` or `50%` (of the group's endpoints, or of its rate). */
+/** `200`, or `50%` of the group's endpoints or rate. */
 const levelShape = z.union([
   z.number().min(0).max(10_000_000),
   z.string().regex(/^\s*\d+(\.\d+)?\s*%\s*$/, 'must be a number or a percentage such as 50%'),
 ]);
 
-/** The key that names a stage, and the other keys that it understands (true = it must have it). */
+/** For each stage, its other allowed keys. True means that the key is required. */
 export const STAGES = {
   ramp: { over: true },
   hold: {},
@@ -99,11 +104,13 @@ export const STAGE_NAMES = Object.keys(STAGES) as StageName[];
 
 export const stageShape = z
   .strictObject({
-    ramp: levelShape.optional().describe('Linear to this level, `over` a time.'),
-    hold: lengthShape.optional().describe('Stay at the level for this long.'),
-    step: levelShape.optional().describe('At once to this level, then stay `for` a time.'),
-    spike: levelShape.optional().describe('Up to this level `over` a time, stay `for` a time, and back `over` the same time.'),
-    sawtooth: levelShape.optional().describe('From `low` up to this level in each `period`, then at once back to `low`; so many `times`.'),
+    ramp: levelShape.optional().describe('Changes the load linearly to this level during `over`.'),
+    hold: lengthShape.optional().describe('Keeps the current level for this duration.'),
+    step: levelShape.optional().describe('Jumps to this level and keeps it for the duration `for`.'),
+    spike: levelShape.optional().describe('Rises to this level during `over`, keeps it for the duration `for`, and returns during `over`.'),
+    sawtooth: levelShape
+      .optional()
+      .describe('Rises from `low` to this level during each `period` and then drops back to `low`. `times` is the number of periods.'),
     over: lengthShape.optional(),
     for: durationShape.optional(),
     low: levelShape.optional(),
@@ -114,13 +121,13 @@ export const stageShape = z
     const named = STAGE_NAMES.filter((name) => stage[name] !== undefined);
     const name = named[0];
     if (name === undefined || named.length > 1) {
-      const message = name === undefined ? 'is not a valid stage' : `is ${named.join(' and ')} at once`;
+      const message = name === undefined ? 'is not a valid stage' : `combines ${named.join(' and ')} in one stage`;
       context.addIssue({ code: 'custom', message, params: { hint: `each stage is one of ${STAGE_NAMES.join(', ')}` } });
       return;
     }
     if (typeof stage.sawtooth === 'number' && typeof stage.low === 'number' && stage.low > stage.sawtooth) {
-      const message = `${stage.low} is above its sawtooth of ${stage.sawtooth}`;
-      context.addIssue({ code: 'custom', path: ['low'], message, params: { hint: 'low is where each tooth begins' } });
+      const message = `${stage.low} is above the sawtooth's peak of ${stage.sawtooth}`;
+      context.addIssue({ code: 'custom', path: ['low'], message, params: { hint: 'low is the level at which each tooth begins' } });
     }
     const own: Readonly<Record<string, boolean>> = STAGES[name];
     for (const key of ['over', 'for', 'low', 'period', 'times'] as const) {
@@ -136,10 +143,15 @@ export const stageShape = z
   });
 
 export const loadShape = z.strictObject({
-  endpoints: z.number().min(0).max(1_000_000).optional().describe('How many at once; 100% of the shape.'),
-  rate: z.number().min(0).max(100_000).optional().describe('Arrivals per second (open model); 100% of the shape. Each lives for `stay`.'),
-  arrivals: z.enum(['even', 'poisson']).default('even').describe('How arrivals at a `rate` are spread.'),
-  start: levelShape.default(0).describe('Level at the start.'),
+  endpoints: z.number().min(0).max(1_000_000).optional().describe('Number of concurrent endpoints (virtual users) at 100% of the shape.'),
+  rate: z
+    .number()
+    .min(0)
+    .max(100_000)
+    .optional()
+    .describe('Arrivals per second (open model) at 100% of the shape. Each session lasts for `stay`.'),
+  arrivals: z.enum(['even', 'poisson']).default('even').describe('Distribution of the arrivals of a `rate`.'),
+  start: levelShape.default(0).describe('Load level at the start of the run.'),
   shape: z.array(stageShape).min(1).max(200),
 });
 
@@ -150,23 +162,31 @@ export const spreadShape = z.union([
     .transform(({ lognormal: { median, sigma, max } }): Spread => {
       return { distribution: 'lognormal', medianMs: median, sigma, minMs: 0, maxMs: max ?? median * Math.exp(3 * sigma) };
     })
-    .meta({ description: '{lognormal: {median, sigma}}: holding times of real audiences.' }),
+    .meta({ description: '{lognormal: {median, sigma}}: a log-normal distribution, typical of real session durations.' }),
 ]);
 
 export const groupShape = z.strictObject({
   type: z.string().min(1).describe('Endpoint type: http, websocket, exec, ...'),
   description: z.string().default(''),
-  perMeeting: z.int().min(1).max(100_000).optional().describe('Endpoints per meeting: the group has this times meetings.count.'),
-  meetings: z.enum(['round-robin', 'fill', 'none']).optional().describe('How endpoints go to meetings; round-robin with perMeeting.'),
+  perMeeting: z
+    .int()
+    .min(1)
+    .max(100_000)
+    .optional()
+    .describe("Endpoints per meeting. The group's size is this number times meetings.count."),
+  meetings: z
+    .enum(['round-robin', 'fill', 'none'])
+    .optional()
+    .describe('How endpoints are assigned to meetings. Defaults to round-robin with perMeeting.'),
   load: loadShape,
-  behavior: z.unknown().optional().describe("The endpoint type's own options."),
-  stay: spreadShape.optional().describe('Length of one session. With load.endpoints: leave then and rejoin (churn).'),
-  pause: spreadShape.optional().describe('Between leaving and rejoining.'),
-  constraints: labelsShape.default({}).describe('Labels that a node must carry to run this group: {region: eu}.'),
+  behavior: z.unknown().optional().describe('Options of the endpoint type.'),
+  stay: spreadShape.optional().describe('Duration of one session. With load.endpoints, an endpoint then leaves and rejoins (churn).'),
+  pause: spreadShape.optional().describe('Wait between leaving and rejoining.'),
+  constraints: labelsShape.default({}).describe('Labels that a node must have to run this group: {region: eu}.'),
   tags: labelsShape.default({}),
   impairment: mixShape.optional(),
-  data: z.string().optional().describe('Name of a table under data:; its columns become ${data.COLUMN}.'),
-  gracefulStop: durationShape.optional().describe('How long endpoints may take to leave.'),
+  data: z.string().optional().describe('Name of a table under data:. Its columns are available as ${data.COLUMN}.'),
+  gracefulStop: durationShape.optional().describe('Time that endpoints get to finish when they are asked to leave.'),
 });
 
 export const thresholdShape = z.union([
@@ -179,11 +199,11 @@ export const thresholdShape = z.union([
 ]);
 export const thresholdListShape = z.union([thresholdShape, z.array(thresholdShape).min(1)]);
 
-/** Thresholds that are asked of the last seconds: nothing is aborted by them. */
+/** Thresholds that are evaluated over the last seconds. They never abort a run. */
 export const conditionListShape = z.union([z.string(), z.array(z.string()).min(1)]);
 const conditionsShape = z.record(z.string(), conditionListShape);
 
-const placeShape = labelsShape.refine((labels) => JSON.stringify(labels).length <= 400, 'has more labels, or longer ones, than a host');
+const placeShape = labelsShape.refine((labels) => JSON.stringify(labels).length <= 400, 'has more or longer labels than a host can have');
 
 const pickShape = z
   .union([
@@ -198,43 +218,45 @@ const pickShape = z
   })
   .refine((pick) => 'count' in pick || (pick.share > 0 && pick.share <= 1), 'must be more than 0%, and at most 100%');
 
-/** Beside these a fault has one more key, its type, whose value is that type's own matter. */
+/** The keys that all faults share. A fault also has one key for its type, whose schema that type defines. */
 export const faultFields = {
-  at: durationShape.optional().describe('From the start of the load.'),
+  at: durationShape.optional().describe('Start time, measured from the start of the load.'),
   after: z
     .union([z.string(), conditionsShape])
     .optional()
-    .describe('When the fault of this name is over, or when these thresholds first hold.'),
-  wait: durationShape.optional().describe('Between what `after` names and this fault.'),
-  for: lengthShape.optional().describe('Then it is healed. Not for what happens once.'),
+    .describe('Starts when the fault with this name has ended, or when these thresholds are first met.'),
+  wait: durationShape.optional().describe('Delay between the `after` condition and the start of this fault.'),
+  for: lengthShape.optional().describe('Duration, after which the fault is healed. Not allowed for instantaneous faults.'),
   where: z
     .union([placeShape, z.array(placeShape).min(1).max(32)])
     .optional()
-    .describe('Labels that a host must have: {role: media}. Of a list, any one.'),
-  pick: pickShape.optional().describe("How many of the hosts that match: one, all, 2, 50%. They are chosen by the run's seed."),
-  recoverWithin: lengthShape.optional().describe('From the healing until the steady state must be back; 1m if not said.'),
+    .describe('Labels that a host must have: {role: media}. With a list, any one entry must match.'),
+  pick: pickShape.optional().describe("Number of matching hosts to affect: one, all, 2, 50%. The run's seed selects them."),
+  recoverWithin: lengthShape.optional().describe('Time after healing within which the steady state must return. Default: 1m.'),
   search: z
     .strictObject({ for: lengthShape.optional(), pick: pickShape.optional() })
     .optional()
-    .describe('Again and worse until the service does not recover: twice as long up to `for`, or on one more host up to `pick`.'),
+    .describe(
+      'Repeats the fault with increasing severity until the service does not recover: doubles the duration up to `for`, or adds one host up to `pick`.',
+    ),
 };
 
 export const timetableSections = {
-  scouts: z.int().min(0).max(1000).optional().describe('The load waits until so many scouts have joined.'),
-  steady: conditionsShape.optional().describe('Thresholds that must hold before each fault, and again after it.'),
+  scouts: z.int().min(0).max(1000).optional().describe('Number of scouts that must have joined before the load starts.'),
+  steady: conditionsShape.optional().describe('The steady state: thresholds that must be met before each fault, and again after it.'),
   steadyOver: durationShape
     .refine((ms) => ms >= 1000 && ms <= 60_000, 'must be from 1s to 1m')
     .prefault('5s')
-    .describe('The steady state is judged on so many of the last seconds.'),
+    .describe('Length of the recent interval over which the steady state is evaluated.'),
 };
 
-/** `typeFields`: the options of each fault type, under its name. */
+/** `typeFields` holds the options schema of each fault type, by name. */
 export function faultsShapeOf(typeFields: Readonly<Record<string, z.ZodType>>): z.ZodType {
   const fault = z.strictObject({ ...faultFields, ...typeFields });
   return z
     .union([z.record(nameShape, fault), z.array(fault.extend({ name: nameShape }))])
     .optional()
-    .describe('What is broken on purpose while the load runs.');
+    .describe('Faults to inject while the load runs.');
 }
 
 export const policiesShape = z.strictObject({
@@ -247,34 +269,29 @@ export const policiesShape = z.strictObject({
   onCoordinatorLoss: z.enum(['terminate', 'reelect']).default('terminate'),
 });
 
-/** Sections whose shape is one schema: parsed one by one, so that an error in one does not hide those of the others. */
+/** Sections that have a single schema. They are parsed separately, so that an error in one does not hide those of the others. */
 export const scalarSections = {
   name: z.string().min(1).max(100),
   description: z.string().default(''),
-  deadline: lengthShape.optional().describe('The whole run ends within this time, whatever happens (exit 115).'),
-  setupTimeout: lengthShape.default(60_000).describe('Meetings and data must be ready within this time (exit 100).'),
-  gracefulStop: durationShape.default(10_000).describe('How long endpoints may take to leave at the end.'),
-  seed: z.int().min(0).max(0xffffffff).default(1).describe('Of all randomness in the run.'),
+  deadline: lengthShape.optional().describe('Hard time limit for the whole run (exit code 115).'),
+  setupTimeout: lengthShape.default(60_000).describe('Time limit for preparing meetings and data (exit code 100).'),
+  gracefulStop: durationShape.default(10_000).describe('Time that endpoints get to finish at the end of the run.'),
+  seed: z.int().min(0).max(0xffffffff).default(1).describe('Seed for all randomness in the run.'),
   policies: policiesShape.prefault({}),
   tags: labelsShape.default({}),
   shards: z
     .strictObject({ endpoints: z.int().min(1).max(10_000).optional(), meetings: z.int().min(1).max(10_000).optional() })
     .prefault({})
-    .describe('Advanced: endpoints and meetings per shard, the unit that moves when a node is lost.'),
+    .describe('Advanced: endpoints and meetings per shard, the unit that is reassigned when a node is lost.'),
   meetings: meetingsShape.optional(),
   total: z
     .strictObject({
-      endpoints: z
-        .int()
-        .min(1)
-        .max(10_000_000)
-        .optional()
-        .describe('At once, over all groups, at the highest point of their shapes (--users).'),
-      rate: z.number().positive().max(1_000_000).optional().describe('Arrivals a second, likewise (--rate).'),
-      for: lengthShape.optional().describe('Length of the load (--for).'),
+      endpoints: z.int().min(1).max(10_000_000).optional().describe('Peak number of concurrent endpoints across all groups (--users).'),
+      rate: z.number().positive().max(1_000_000).optional().describe('Peak arrivals per second across all groups (--rate).'),
+      for: lengthShape.optional().describe('Duration of the load (--for).'),
     })
     .prefault({})
-    .describe('The load as a whole; groups keep their shares and shapes.'),
+    .describe('Scales the load as a whole. Groups keep their proportions and shapes.'),
 };
 
 export const scenarioShape = z.strictObject({

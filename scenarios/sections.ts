@@ -1,4 +1,4 @@
-// The sections that are read before the rest, because the rest refers to them: data tables and targets.
+// Reads the sections that the rest of a scenario refers to, and that must therefore be read first: data tables and targets.
 
 import type { Problem } from '../node/base/errors.ts';
 import { targetPatternOf } from '../node/base/host-port.ts';
@@ -15,7 +15,7 @@ export interface Loaded {
   readonly tables: ReadonlyMap<string, DataTable>;
   readonly names: readonly string[];
   readonly findings: readonly Finding[];
-  /** What the files leave open, and how it was read. */
+  /** Notes on ambiguities in the files and how they were resolved. */
   readonly notes: readonly Problem[];
 }
 
@@ -49,7 +49,7 @@ export function loadTables(section: unknown, resolved: Resolved, files: Scenario
   return { tables, names: Object.keys(written), findings, notes };
 }
 
-/** Targets must be texts that name a host and a port. `targets` holds the values after substitution. */
+/** Checks that each target is a string with a host and a port. `targets` holds the values after substitution. */
 export function checkTargets(section: unknown, targets: Readonly<Record<string, string>>, resolved: Resolved, findings: Finding[]): void {
   findings.push(...notMapping(section, ['targets']));
   for (const [name, value] of Object.entries(isMapping(section) ? section : {})) {
@@ -63,8 +63,8 @@ export function checkTargets(section: unknown, targets: Readonly<Record<string, 
         path,
         part: 'value',
         code: 'QUILT_TARGET',
-        message: portTooLarge(targets[name] ?? '') ?? `${kindOf(targets[name])} names no host and port`,
-        hint: 'e.g. http://127.0.0.1:8080, 10.0.0.5:5060, or 10.0.0.6:* for media at any port of a host',
+        message: portTooLarge(targets[name] ?? '') ?? `${kindOf(targets[name])} does not specify a host and port`,
+        hint: 'e.g. http://127.0.0.1:8080, 10.0.0.5:5060, or 10.0.0.6:* for media on any port of a host',
       });
     }
   }
@@ -72,7 +72,7 @@ export function checkTargets(section: unknown, targets: Readonly<Record<string, 
 
 function portTooLarge(target: string): string | null {
   const port = /:(\d{5,})(?:[/?#]|$)/.exec(target)?.[1];
-  return port === undefined || Number(port) <= 65_535 ? null : `there is no port ${port}`;
+  return port === undefined || Number(port) <= 65_535 ? null : `port ${port} is out of range`;
 }
 
 function notMapping(section: unknown, path: readonly string[]): Finding[] {

@@ -1,11 +1,10 @@
-// What zod found wrong, in words for the person who wrote the file: unknown keys with a suggestion, wrong types by what
-// was wanted and what is there, and for a value of several allowed forms the complaint of the form that it comes
-// closest to.
+// Converts zod issues to messages for the author of a file. An unknown key gets a suggestion, a wrong type is reported
+// as expected versus found, and a value that matches no member of a union gets the errors of the closest member.
 
 import type { ZodType, z } from 'zod';
 import { nearest, suggestion } from '../node/base/suggest.ts';
 
-/** A problem before it has a place in the file. `part`: whether the key or the value is at fault. */
+/** A problem that has no position in the file yet. `part` tells whether the key or the value is wrong. */
 export interface Finding {
   readonly path: readonly PropertyKey[];
   readonly part: 'key' | 'value';
@@ -16,10 +15,10 @@ export interface Finding {
 
 type Issue = z.core.$ZodIssue;
 
-/** `path` is where `value` stands in the file; `schema` is asked for the keys it knows. */
+/** `path` is the location of `value` in the file. `schema` provides the known keys for suggestions. */
 export function findingsOf(issues: readonly Issue[], schema: ZodType, value: unknown, path: readonly PropertyKey[]): Finding[] {
   const findings = issues.flatMap((issue) => findingsOfIssue(issue, schema, value, path));
-  // `ovr` was meant to be `over`: that `over` is missing is the same mistake.
+  // If `ovr` is a misspelling of `over`, the missing `over` is the same mistake.
   const meant = new Set(findings.flatMap(({ path: at, meantKey }) => (meantKey ? [[...at.slice(0, -1), meantKey].join('\u0000')] : [])));
   return findings
     .filter(({ path: at, isMissing }) => !isMissing || !meant.has(at.join('\u0000')))
@@ -27,7 +26,7 @@ export function findingsOf(issues: readonly Issue[], schema: ZodType, value: unk
 }
 
 interface ShapeFinding extends Finding {
-  /** Of an unknown key: the known key of which it is probably a misspelling. */
+  /** For an unknown key: the known key that was probably intended. */
   readonly meantKey?: string | null;
   readonly isMissing?: boolean;
 }
@@ -40,10 +39,10 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
       path: [...path, key],
       part: 'key',
       code: 'QUILT_SCENARIO_UNKNOWN_KEY',
-      message: 'is not known here',
+      message: 'is not a known key here',
       ...adviceForKey(
         key,
-        // Another form of the same value may know it.
+        // Another member of a union may accept the key, but suggesting it would not help.
         known.filter((each) => each !== key),
       ),
     }));
@@ -86,19 +85,19 @@ function findingsOfIssue(issue: Issue, schema: ZodType, value: unknown, base: re
 
 const QUOTE_IT = 'quote it: ';
 
-/** To YAML 0049171 is 49171: who is told to quote that dials another number. */
+/** YAML reads 0049171 as 49171, so the hint must quote the original spelling, or the user would dial another number. */
 export function asSpelled(finding: Finding, spelling: string | undefined): Finding {
   if (spelling === undefined || !finding.hint?.startsWith(QUOTE_IT)) return finding;
   return { ...finding, hint: `${QUOTE_IT}'${spelling}'` };
 }
 
-/** `$token` was meant to be `token`. */
+/** Suggests `token` for `$token`. */
 function nameHint(key: string): string | undefined {
   const name = key.replace(/[^\w-]+/g, '_').replace(/^[^A-Za-z]+|_+$/g, '');
-  return name === '' || name === key ? undefined : `write ${name}`;
+  return name === '' || name === key ? undefined : `use ${name}`;
 }
 
-/** What other tools call it. */
+/** Hints for the key names that other tools use. */
 const HABITS: Readonly<Record<string, readonly [known: string, here: string]>> = {
   body: ['json', 'json, text or form'],
   data: ['json', 'json, text or form'],
@@ -120,7 +119,7 @@ const HABITS: Readonly<Record<string, readonly [known: string, here: string]>> =
   password: ['register', 'auth: { password: ... }'],
 };
 
-/** Written beside `load`, where they belong into it. */
+/** Keys that belong under `load` but are often written next to it. */
 const OF_LOAD: Readonly<Record<string, string>> = {
   count: 'endpoints: 50',
   endpoints: 'endpoints: 50',
@@ -140,7 +139,7 @@ function habitHint(key: string, known: readonly string[]): string | null {
   if (/^\d+$/.test(key)) return 'a comma ends a value here: write numbers without thousands separators';
   if (known.includes('load') && Object.hasOwn(OF_LOAD, key)) return `it belongs under load: { ${OF_LOAD[key]}, shape: ... }`;
   const habit = HABITS[key];
-  return habit !== undefined && known.includes(habit[0]) ? `here it is ${habit[1]}` : null;
+  return habit !== undefined && known.includes(habit[0]) ? `the equivalent is ${habit[1]}` : null;
 }
 
 function messageOf(issue: Issue, found: unknown): string {
@@ -177,20 +176,20 @@ function hintFor(issue: Issue, found: unknown, path: readonly PropertyKey[]): st
   return undefined;
 }
 
-/** Maps that people write as one value. */
+/** Hints for maps that are often mistakenly written as a single value. */
 const SHORTEST_MAPS = new Map<unknown, string>([
-  ['register', 'write register: {}, or leave it out'],
+  ['register', 'write register: {}, or remove it'],
   ['pin', "write pin: { digits: '1234#' }"],
 ]);
 
-/** Keys that hold durations: there a bare number wants a unit rather than quotes. */
+/** Keys that hold durations, where a bare number needs a unit rather than quotes. */
 const durationKeys =
   /^(over|for|hold|period|stay|pause|timeout|deadline|setupTimeout|gracefulStop|delayAbortEval|think|every|wait|start|at|recoverWithin|steadyOver|expires|after|silenceMax|firstPacketWithin|keyframeEvery)$|Timeout$/;
 const looksLikeDuration = (path: readonly PropertyKey[]): boolean => durationKeys.test(String(path.at(-1) ?? ''));
 
 const unitlessDuration = (found: number): Pick<Finding, 'message' | 'hint'> => ({
   message: `must be a duration, not ${found}`,
-  hint: `with its unit: ${found}s`,
+  hint: `add a unit: ${found}s`,
 });
 
 const shareHint = (found: unknown, path: readonly PropertyKey[]): string | undefined =>
@@ -202,14 +201,11 @@ function hintOf(params: Record<string, unknown> | undefined): string | undefined
   return typeof params?.hint === 'string' ? params.hint : undefined;
 }
 
-/**
- * Of the forms that a value may have, the complaints of the one it was probably meant to be; null when it is none of
- * their kind.
- */
+/** Returns the issues of the union member that was probably intended, or null if the value has the type of none of them. */
 function closest(errors: readonly (readonly Issue[])[], value: unknown): readonly Issue[] | null {
   const candidates = errors.filter((issues) => isOfKind(issues, value)).map((issues) => ({ issues, cost: costOf(issues, value) }));
   const best = candidates.sort((a, b) => a.cost - b.cost)[0]?.issues ?? null;
-  // A misspelt key is the cause; that the form's own key is missing is only its consequence.
+  // A misspelled key is the cause. The missing key is only a consequence.
   const unknown = best?.filter((issue) => issue.code === 'unrecognized_keys') ?? [];
   return unknown.length > 0 ? unknown : best;
 }
@@ -222,7 +218,7 @@ function isOfKind(issues: readonly Issue[], value: unknown): boolean {
   });
 }
 
-/** Fewer unknown keys first, then fewer complaints. */
+/** Ranks members by unknown keys first, and then by the number of issues. */
 function costOf(issues: readonly Issue[], value: unknown): number {
   let cost = issues.length;
   for (const issue of issues) {
@@ -235,7 +231,7 @@ function costOf(issues: readonly Issue[], value: unknown): number {
 function unionFinding(path: readonly PropertyKey[], allowed: readonly string[], found: unknown): Finding {
   const wanted = [...new Set(allowed)];
   const [list, key] = path.slice(-2);
-  // `captures: { text: true }` says where to look, and not what it is called.
+  // `captures: { text: true }` specifies a source but no name.
   const isUnnamed = (list === 'captures' || list === 'save') && /^(json|header|regex|text)$/.test(String(key));
   if (typeof found === 'number' && wanted.includes('text') && looksLikeDuration(path))
     return { path, part: 'value', code: 'QUILT_SCENARIO_TYPE', ...unitlessDuration(found) };
@@ -250,7 +246,7 @@ function unionFinding(path: readonly PropertyKey[], allowed: readonly string[], 
   return { path, part: 'value', code: 'QUILT_SCENARIO_TYPE', message, ...(hint === undefined ? {} : { hint }) };
 }
 
-/** What each form of a union would have accepted in place of the whole value. */
+/** Returns what each member of a union would have accepted in place of the whole value. */
 function wantedBy(errors: readonly (readonly Issue[])[]): string[] {
   return errors.flat().flatMap((issue) => {
     if (issue.path.length > 0) return [];
@@ -305,11 +301,11 @@ interface Definition {
   readonly valueType?: ZodType;
   readonly items?: readonly ZodType[];
   readonly options?: readonly ZodType[];
-  /** Of a schema that holds itself. */
+  /** Set for a recursive (lazy) schema. */
   readonly getter?: () => ZodType;
 }
 
-/** Keys that a schema knows at a path below it: over wrappers, and over all forms of a union. */
+/** Returns the keys that a schema accepts at a path, looking through wrappers and all members of a union. */
 export function keysAt(schema: ZodType, path: readonly PropertyKey[]): string[] {
   const definition = schema._zod.def as unknown as Definition;
   const inner = definition.innerType ?? definition.in ?? definition.getter?.();

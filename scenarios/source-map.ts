@@ -1,6 +1,6 @@
-// A scenario's YAML text, its plain value, and where in the text each key stands. YAML mistakes become problems;
-// aliases are bounded so that a few lines cannot expand to gigabytes, and so is the text. Library: yaml (parseDocument
-// keeps going after an error).
+// Parses a scenario's YAML to plain data and maps each key to its position in the text. Syntax errors become problems.
+// The text size and alias expansion are limited, so that a few lines cannot expand to gigabytes. The `yaml` library's
+// parseDocument is used because it continues after an error.
 
 import {
   type Document,
@@ -23,29 +23,26 @@ import { exactNumber } from '../node/plan/template.ts';
 import { THOUSANDS } from './coerce.ts';
 
 export const SCENARIO_BYTES_MAX = 1024 * 1024;
-/** Nodes that all aliases together may stand for; yaml refuses more. */
+/** Limit on alias expansion, enforced by the `yaml` library. */
 const ALIAS_COUNT_MAX = 100;
 
 export interface Source {
   /** Plain data: maps, lists, strings, numbers, booleans, null. */
   readonly value: unknown;
-  /** Problems that leave a usable value: duplicate keys. */
+  /** Problems that still leave a usable value: duplicate keys. */
   readonly problems: readonly Problem[];
-  /** Numbers that a person may have meant as texts. */
+  /** Notes on numbers that may have been meant as strings. */
   readonly notes: readonly Problem[];
-  /** How a number is written, where it prints otherwise: 0471, 1.10. */
+  /** Returns the original spelling of a number if it differs from the printed form, as for 0471 or 1.10. */
   readonly spellingOf: (path: readonly PropertyKey[]) => string | undefined;
-  /**
-   * Line and column of a path: of its key, or of its value. A path that is not there gives its nearest ancestor that
-   * is.
-   */
+  /** Returns the line and column of a path's key or value. For a missing path, returns those of its nearest existing ancestor. */
   readonly placeOf: (path: readonly PropertyKey[], part: 'key' | 'value') => { line: number; column: number };
 }
 
-/** Blanks that web pages and word processors put in place of a space: in the indentation, and after a colon or a dash. */
+/** Special spaces that web pages and word processors insert, in the indentation and after a colon or a dash. */
 const ODD_BLANKS = /(?<=^[\s\u00a0\u2000-\u200b\u202f\u3000-]*|:|- )[\u00a0\u2000-\u200b\u202f\u3000]/gm;
 
-/** What chats and wikis put around a text that was copied from them; its line stays, so that the others keep their numbers. */
+/** Code fences copied from a chat or wiki. They become empty lines, so that line numbers do not change. */
 const FIRST_FENCE = /^(\s*)```[\w-]*(?=\s*\n)/;
 const LAST_FENCE = /\n```(\s*)$/;
 
@@ -59,12 +56,17 @@ export function readSource(written: string, file: string): Result<Source> {
       ],
     };
   }
-  // U+FFFD is what decoding makes of bytes that are no UTF-8: a program, a picture, UTF-16.
+  // U+FFFD results from decoding bytes that are not UTF-8, such as a binary file or UTF-16.
   if (text.includes('\0') || text.startsWith('\uFFFD')) {
-    const hint = 'save it as UTF-8, without zero bytes';
-    return { ok: false, problems: [{ code: 'QUILT_SCENARIO_NOT_TEXT', file, message: 'this is not a text file in UTF-8', hint }] };
+    const hint = 'save it as UTF-8, without NUL bytes';
+    return { ok: false, problems: [{ code: 'QUILT_SCENARIO_NOT_TEXT', file, message: 'the file is not UTF-8 text', hint }] };
   }
-  const tooDeep: Problem = { code: 'QUILT_YAML', file, message: 'it is nested too deeply', hint: 'write it out, or use fewer levels' };
+  const tooDeep: Problem = {
+    code: 'QUILT_YAML',
+    file,
+    message: 'the file is nested too deeply',
+    hint: 'expand the aliases, or use fewer levels',
+  };
   if (isTooDeep(text)) return { ok: false, problems: [tooDeep] };
   const lineCounter = new LineCounter();
   let document: Document.Parsed;
@@ -82,9 +84,9 @@ export function readSource(written: string, file: string): Result<Source> {
     value = document.toJS({ maxAliasCount: ALIAS_COUNT_MAX });
     refuseCircles(value);
   } catch (error) {
-    // RangeError: nested too deeply for the parser's stack. ReferenceError: aliases that would expand without bound.
+    // RangeError: nested too deeply for the parser's stack. ReferenceError: aliases that would expand without limit.
     const isAliases = error instanceof ReferenceError;
-    return { ok: false, problems: [isAliases ? { ...tooDeep, message: 'its aliases (*name) expand to too much' } : tooDeep] };
+    return { ok: false, problems: [isAliases ? { ...tooDeep, message: 'the aliases (*name) expand to too much data' } : tooDeep] };
   }
   const placeOf = (path: readonly PropertyKey[], part: 'key' | 'value') => {
     const { line, col } = lineCounter.linePos(offsetOf(document, path, part));
@@ -96,7 +98,7 @@ export function readSource(written: string, file: string): Result<Source> {
   return { ok: true, value: { value, problems, notes, spellingOf: (path) => spelled.numbers.get(path.map(String).join('.')), placeOf } };
 }
 
-/** Levels of brackets; the deepest scenario has ten. The parser would take long to find out. */
+/** Maximum bracket depth; the deepest real scenario has ten levels. It is checked first because the parser is slow on deep input. */
 const BRACKETS_MAX = 1000;
 
 function isTooDeep(text: string): boolean {
@@ -108,7 +110,7 @@ function isTooDeep(text: string): boolean {
   return false;
 }
 
-/** Places of keys that their map has already. The parser looks for them, too, in time that grows with their square. */
+/** Returns the offsets of duplicate keys. The parser's own check takes quadratic time. */
 function duplicateKeys(document: Document.Parsed): number[] {
   const found: number[] = [];
   visit(document, {
@@ -134,12 +136,12 @@ interface Spelled {
   readonly odd: readonly { readonly path: readonly PropertyKey[]; readonly message: string; readonly hint: string }[];
 }
 
-/** Where a number is always taken as a text. */
+/** Paths at which a number is always treated as a string. */
 const LABELS = /^(tags|groups\.[^.]+\.(tags|constraints))\.[^.]+$/;
 
 /**
- * PINs, versions and ids are numbers to YAML, which has 471, 1.1 and 2733382000000000000 for 0471, 1.10 and
- * 2733382000000000049. Labels and variables keep their text, and long numbers their digits.
+ * YAML reads PINs, versions and IDs as numbers: 0471, 1.10 and 2733382000000000049 become 471, 1.1 and
+ * 2733382000000000000. Labels and variables keep their original text, and long numbers keep their digits.
  */
 function keepSpellings(document: Document.Parsed): Spelled {
   const numbers = new Map<string, string>();
@@ -155,8 +157,8 @@ function keepSpellings(document: Document.Parsed): Spelled {
       )
         odd.push({
           path: pathThrough([...ancestors, node]),
-          message: `the quotes of ${value} are a part of it`,
-          hint: `YAML's own are ' and "`,
+          message: `the typographic quotes in ${value} are part of the value`,
+          hint: `YAML quotes are ' and "`,
         });
       if (key === 'key' || typeof value !== 'number' || source === undefined || source === String(value)) return;
       const path = pathThrough([...ancestors, node]);
@@ -168,13 +170,13 @@ function keepSpellings(document: Document.Parsed): Spelled {
       else if (THOUSANDS.test(source))
         odd.push({ path, message: `${source} is the number ${value}`, hint: `write ${source.replace('.', '')} for thousands` });
       else if (/^[+-]?0\d|^\+\d/.test(source) || (path.includes('json') && /\.\d*0$/.test(source)))
-        odd.push({ path, message: `${source} is the number ${value}`, hint: `in quotes it stays '${source}'` });
+        odd.push({ path, message: `${source} is the number ${value}`, hint: `quote it to keep '${source}'` });
     },
   });
   return { numbers, odd };
 }
 
-/** Keys and places in lists from the document down to a node. */
+/** Returns the keys and list indexes from the document root to a node. */
 function pathThrough(nodes: readonly unknown[]): PropertyKey[] {
   return nodes.flatMap((node, at): PropertyKey[] => {
     if (isPair(node)) return [String(isScalar(node.key) ? node.key.value : node.key)];
@@ -182,7 +184,7 @@ function pathThrough(nodes: readonly unknown[]): PropertyKey[] {
   });
 }
 
-/** An alias within its own anchor makes a value that contains itself: nobody could walk it to its end. */
+/** Rejects an alias inside its own anchor, which would create a cyclic value. */
 function refuseCircles(value: unknown, above = new Set<unknown>()): void {
   if (typeof value !== 'object' || value === null) return;
   if (above.has(value)) throw new ReferenceError('an alias within its own anchor');
@@ -191,12 +193,10 @@ function refuseCircles(value: unknown, above = new Set<unknown>()): void {
   above.delete(value);
 }
 
-/** Syntax mistakes shown at once; with more, the file is something else than YAML. */
+/** Maximum syntax errors shown. With more, the file is probably not YAML. */
 const SYNTAX_PROBLEMS_MAX = 5;
 
-/**
- * One a line, and after the first no mere "unexpected": once the parser has lost its way it is surprised by everything.
- */
+/** Keeps one error per line, and drops "unexpected token" errors after the first error, because they are usually its consequences. */
 function worthShowing(errors: readonly YAMLError[], lineCounter: LineCounter): YAMLError[] {
   const seen = new Set<number>();
   return errors.filter(({ pos, code }) => {
@@ -209,7 +209,7 @@ function worthShowing(errors: readonly YAMLError[], lineCounter: LineCounter): Y
 function syntaxProblem(error: YAMLError, text: string, file: string, lineCounter: LineCounter): Problem {
   const { line, col } = lineCounter.linePos(error.pos[0]);
   const message = messages[error.code] ?? error.message.replace(/\s+/g, ' ').slice(0, 200);
-  // `{ url: ${targets.api} }` is the commonest of all: within braces YAML takes the next { for a map.
+  // The most common mistake is `{ url: ${targets.api} }`: inside braces, YAML reads the next { as a map.
   const written = text.split('\n')[line - 1] ?? '';
   const isUnquoted = written.replace(/'[^']*'|"[^"]*"/g, '').includes('${');
   const hint = /^\s*\/[/*]/.test(written) ? 'a comment begins with #' : isUnquoted ? "within { } quote it: '${...}'" : hints[error.code];
@@ -223,24 +223,24 @@ function syntaxProblem(error: YAMLError, text: string, file: string, lineCounter
   };
 }
 
-/** Where the library's own words are for programmers. */
+/** Replacements for library messages that are too technical. */
 const messages: Readonly<Record<string, string>> = {
   MULTIPLE_DOCS: 'a second document begins here',
-  BLOCK_AS_IMPLICIT_KEY: 'a text with a colon in it',
-  MULTILINE_IMPLICIT_KEY: 'this line has no key of its own, and runs into the next one',
+  BLOCK_AS_IMPLICIT_KEY: 'an unquoted value contains a colon',
+  MULTILINE_IMPLICIT_KEY: 'this line has no key, so it continues onto the next line',
 };
 
 const hints: Readonly<Record<string, string>> = {
   BLOCK_AS_IMPLICIT_KEY: "put it in quotes: 'Test: the login'",
   TAB_AS_INDENT: 'indent with spaces',
-  MULTILINE_IMPLICIT_KEY: 'write it as key: value, or as a comment behind #',
-  BAD_INDENT: 'align it with its neighbours, two spaces a level',
-  TAG_RESOLVE_FAILED: 'tags (!name) have no meaning here; quote the text',
-  MULTIPLE_DOCS: 'one scenario a file: remove the --- line',
+  MULTILINE_IMPLICIT_KEY: 'write it as key: value, or as a comment after #',
+  BAD_INDENT: 'align it with its siblings, using two spaces per level',
+  TAG_RESOLVE_FAILED: 'tags (!name) are not supported; quote the text',
+  MULTIPLE_DOCS: 'a file holds one scenario: remove the --- line',
   MISSING_CHAR: 'a quote or bracket is not closed, or a colon is missing',
 };
 
-/** By key, the first of each: a file full of mistakes asks for the place of every one. */
+/** Caches the first pair of each key in a map, because a file with many errors looks up many positions. */
 const pairs = new WeakMap<YAMLMap, ReadonlyMap<string, Pair>>();
 
 function pairsOf(map: YAMLMap): ReadonlyMap<string, Pair> {
@@ -250,7 +250,7 @@ function pairsOf(map: YAMLMap): ReadonlyMap<string, Pair> {
   return known;
 }
 
-/** Walks the document along the path as far as it goes. */
+/** Follows the path through the document as far as it exists. */
 function offsetOf(document: Document.Parsed, path: readonly PropertyKey[], part: 'key' | 'value'): number {
   let node: unknown = document.contents;
   let offset = startOf(node, 0);
@@ -261,7 +261,7 @@ function offsetOf(document: Document.Parsed, path: readonly PropertyKey[], part:
       const pair = pairsOf(node).get(String(step));
       if (pair === undefined) return offset;
       const keyOffset = startOf(pair.key, offset);
-      // A block of lines begins below its key; the key is where a person looks.
+      // A block value starts on the line below its key, so the key's position is more useful.
       const isBlock = (isMap(pair.value) || isSeq(pair.value)) && pair.value.flow !== true;
       offset = isLast && part === 'value' && !isBlock ? startOf(pair.value, keyOffset) : keyOffset;
       node = pair.value;

@@ -1,6 +1,6 @@
-// The starter scenarios that `quilt-swarm new` writes: complete, commented, and true (a test parses each of them).
-// Everything that a user will want to change is near the top. Those of a type run as they are against the embedded
-// target, where it speaks that protocol; one for an address runs against whatever answers there.
+// The starter scenarios that `quilt-swarm new` writes. Each is complete and commented, with the most commonly changed
+// settings near the top, and a test parses all of them. The starter for an endpoint type runs unchanged against the
+// embedded target if that supports the protocol. The starter for an address runs against the service at that address.
 
 import { quickParts } from './quick.ts';
 
@@ -9,7 +9,7 @@ export type StarterType = (typeof STARTER_TYPES)[number];
 
 export const starterText = (name: string, type: StarterType): string => [head(name), bodies[type], tail(thresholds[type])].join('\n');
 
-/** What may follow the one request, by type. */
+/** Commented suggestions that follow the behavior, by endpoint type. */
 const more: Readonly<Record<string, readonly string[]>> = {
   http: [
     '  # Each user repeats this list of requests. To log in and send the token with later requests:',
@@ -31,7 +31,7 @@ const more: Readonly<Record<string, readonly string[]>> = {
   h323: ['# register: { gatekeeper: 10.0.0.10 }', '# media: { video: video-150k }'],
 };
 
-/** For the user's own service: one request, one connection or one call, which need no more than that it answers. */
+/** Returns a starter for the user's own service, with one request, connection or call that only needs a response. */
 export function addressStarter(address: string): string {
   const { name, target, type, load, behavior, thresholds } = quickParts(address, {});
   return `# A quilt-swarm scenario. Check it with \`quilt-swarm validate\`, preview it with \`quilt-swarm plan\`, and run it with

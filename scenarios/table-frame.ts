@@ -1,13 +1,13 @@
-// What database programs draw around a table when they print it: rules of hyphens, and how many rows there are. As CSV
-// they are rows like others, and somebody would log in as `----`.
+// Removes the decoration that database clients print around a table: horizontal rules and the row count. Otherwise they
+// would be read as data rows, and an endpoint would log in as `----`.
 
 import type { Grid } from './csv.ts';
 
-/** Above the header and below it; and below the last row. */
+/** Number of rows examined at the top and at the bottom. */
 const ROWS_LOOKED_AT = 5;
 
 const RULE = /^[\s|+:=-]*(--|==)[\s|+:=-]*$/;
-/** psql, mysql, sqlcmd, SQL*Plus. */
+/** Row counts of psql, mysql, sqlcmd and SQL*Plus. */
 const COUNT = /^\(?\d+ rows?( affected| selected\.?| in set.*)?\)?$/i;
 
 function isFrame(grid: Grid, row: number): boolean {
@@ -15,7 +15,7 @@ function isFrame(grid: Grid, row: number): boolean {
   return cells.length > 0 && (cells.every((cell) => RULE.test(cell)) || (cells.length === 1 && COUNT.test(cells[0]!)));
 }
 
-/** The same grid where there is none. */
+/** Returns the same grid if it has no decoration. */
 export function withoutFrame(grid: Grid): Grid {
   const { height } = grid;
   const ends = Array.from({ length: Math.min(ROWS_LOOKED_AT, height) }, (_, index) => [index, height - 1 - index]).flat();

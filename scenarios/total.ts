@@ -1,5 +1,5 @@
-// The load as a whole: `total:` in a scenario, or --users, --rate and --for at a run. Groups keep their shares and their
-// shapes; levels and times are stretched together, before anything else is judged by them.
+// Scales the load as a whole, from `total:` in a scenario or from --users, --rate and --for. Groups keep their
+// proportions and shapes. Levels and times are scaled before any other validation uses them.
 
 import { isMap, parseDocument } from 'yaml';
 import type { ValidGroup } from '../node/plan/scenario-types.ts';
@@ -7,17 +7,20 @@ import { endOf, peakOf } from '../node/plan/shape.ts';
 import type { Finding } from './shape-problems.ts';
 
 export interface Total {
-  /** At once, at the highest point of the shapes. */
+  /** Peak number of concurrent endpoints. */
   readonly endpoints?: number | undefined;
-  /** Arrivals a second, likewise. */
+  /** Peak arrivals per second. */
   readonly rate?: number | undefined;
-  /** From the first group's start to the last one's end, ms. */
+  /** Duration from the start of the first group to the end of the last, in milliseconds. */
   readonly for?: number | undefined;
 }
 
 type Unit = ValidGroup['load']['unit'];
 
-/** Whole endpoints whose sum is the total: those whose share was cut most get one more, and the largest give to who has none. */
+/**
+ * Divides the total in proportion to the peaks. Whole endpoints use the largest remainder method, and a group that
+ * would get none takes one from the largest.
+ */
 function sharesOf(peaks: readonly number[], total: number, isWhole: boolean): number[] {
   const sum = peaks.reduce((all, peak) => all + peak, 0);
   const exact = peaks.map((peak) => (peak * total) / sum);
@@ -42,8 +45,8 @@ export function withTotal(groups: readonly ValidGroup[], total: Total, findings:
     if (wanted === undefined) return;
     const concerned = groups.filter(({ load }) => load.unit === unit && peakOf(load.segments) > 0);
     if (concerned.length === 0) {
-      const message = unit === 'rate' ? 'no group has a rate of arrivals' : 'all groups have a rate of arrivals';
-      const hint = unit === 'rate' ? 'give endpoints (--users)' : 'give rate (--rate)';
+      const message = unit === 'rate' ? 'no group has an arrival rate' : 'all groups have an arrival rate';
+      const hint = unit === 'rate' ? 'set endpoints (--users) instead' : 'set rate (--rate) instead';
       findings.push({ path: ['total', key], part: 'key', code: 'QUILT_TOTAL', message, hint });
       return;
     }
@@ -67,7 +70,7 @@ export function withTotal(groups: readonly ValidGroup[], total: Total, findings:
   });
 }
 
-/** The scenario's text with this total, so that every node reads the same; lines stay where they are. */
+/** Returns the scenario text with this total added, so that every node reads the same values. Existing lines keep their numbers. */
 export function writeTotal(text: string, { endpoints, rate, for: forMs }: Total): string {
   const written = {
     ...(endpoints === undefined ? {} : { endpoints }),

@@ -1,5 +1,5 @@
-// Problems about hosts that no name server knows, placed where the scenario names them. Looking up is the caller's
-// (adapters/name-lookup.ts).
+// Creates problems for host names that do not resolve, located where the scenario mentions them. The caller performs
+// the lookups.
 
 import type { Problem } from '../node/base/errors.ts';
 import { hostOf, targetPatternOf } from '../node/base/host-port.ts';
@@ -7,7 +7,7 @@ import type { ValidScenario } from '../node/plan/scenario-types.ts';
 import { keyText } from './problems.ts';
 import { readSource } from './source-map.ts';
 
-/** `unresolved`: host name -> why. */
+/** `unresolved` maps each host name to the reason. */
 export function unresolvedProblems(
   scenario: ValidScenario,
   text: string,

@@ -1,6 +1,6 @@
-// Variables and targets: what -e gave against what the scenario declares, and the first pass of ${...} over the whole
-// file. Every reference is checked against what is known at its place, so that ${meeting.id} in a group without
-// meetings is found here and not by a request to /meetings//join in the middle of the night.
+// Resolves variables and targets. It checks the -e values against the scenario's declarations and performs the first
+// ${...} pass over the whole file. Every reference is checked against the names in scope, so that ${meeting.id} in a
+// group without meetings is reported here and not by a request to /meetings//join during the run.
 
 import { nearest, suggestion } from '../node/base/suggest.ts';
 import { urlEscape } from '../node/plan/filters.ts';
@@ -10,15 +10,13 @@ import { isName, variableShape } from './schema.ts';
 import { type Finding, findingsOf } from './shape-problems.ts';
 
 export interface Resolved {
-  /** Name -> value as text. */
+  /** Variable values as text, by name. */
   readonly variables: Record<string, string>;
-  /** vars.X and targets.X with their types. */
+  /** The typed values of vars.X and targets.X. */
   readonly known: Map<string, Scalar>;
-  /** Number variables that `known` holds as text to keep their spelling (9.90), with the number that JSON gets. */
+  /** The numeric values, for use in JSON, of number variables that `known` holds as text to keep their spelling (9.90). */
   readonly jsonNumbers: Map<string, number>;
-  /**
-   * Names whose value is a stand-in, because the real one is missing or wrong: problems that they cause are not shown.
-   */
+  /** Names that have a placeholder value because the real one is missing or invalid. Problems that they cause are suppressed. */
   readonly standIns: Set<string>;
   readonly findings: Finding[];
 }
@@ -26,7 +24,7 @@ export interface Resolved {
 const isMapping = (value: unknown): value is Record<string, unknown> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** `given` is what the command line says; its mistakes have the path ['-e NAME'] and no place in the file. */
+/** `given` holds the command-line values. Their errors have the path ['-e NAME'] and no position in the file. */
 export function resolveVariables(
   section: unknown,
   given: Readonly<Record<string, string>>,
@@ -56,9 +54,9 @@ export function resolveVariables(
 }
 
 interface Given {
-  /** What the command line says. */
+  /** The value from the command line. */
   readonly text: string | undefined;
-  /** Of a default that is a number. */
+  /** The original spelling of a numeric default. */
   readonly spelling: string | undefined;
 }
 
@@ -76,7 +74,7 @@ function declare(resolved: Resolved, name: string, written: unknown, { text, spe
   }
   const options = !parsed.success ? {} : typeof parsed.data === 'object' ? parsed.data : { default: parsed.data };
   if (typeof options.default === 'string' && options.default.includes('${'))
-    complain('cannot refer to anything in its default', 'put the parts together where they are used');
+    complain('cannot use a reference in its default', 'combine the values where they are used');
   const type = options.default === undefined ? (options.type ?? 'string') : typeof options.default;
   const standIn: Scalar = type === 'number' ? 1 : type === 'boolean' ? false : 'value';
   let value: Scalar = options.default ?? standIn;
@@ -88,14 +86,14 @@ function declare(resolved: Resolved, name: string, written: unknown, { text, spe
     complain('has no value', `pass -e ${name}=VALUE${options.required === true ? '' : ', or give it a default'}`);
   }
   const shown = text ?? spelling;
-  // 0471 is a number where one is wanted, and 0471 everywhere else.
+  // 0471 is a number where one is expected, and keeps its spelling everywhere else.
   const isSpelled = typeof value === 'number' && shown !== undefined && shown.trim() !== String(value);
   resolved.variables[name] = isSpelled ? shown.trim() : String(value);
   resolved.known.set(`vars.${name}`, isSpelled ? shown.trim() : value);
   if (isSpelled && isQuantity(shown.trim())) resolved.jsonNumbers.set(`vars.${name}`, Number(shown));
 }
 
-/** False for digits that identify something: a PIN with leading zeros, a phone number, or an id that a double would round. */
+/** False for digits that identify something: a PIN with leading zeros, a phone number, or an ID that a double would round. */
 const isQuantity = (text: string): boolean => Number.isFinite(Number(text)) && !/^[+-]?\d+$/.test(text);
 
 function typedScalar(text: string, type: string): Scalar | null {
@@ -107,7 +105,7 @@ function typedScalar(text: string, type: string): Scalar | null {
   return text;
 }
 
-/** Adds targets.X to what is known; targets may refer to variables. */
+/** Adds targets.X to the known names. Targets may refer to variables. */
 export function resolveTargets(resolved: Resolved, section: unknown): Record<string, string> {
   const targets: Record<string, string> = {};
   if (!isMapping(section)) return targets;
@@ -120,17 +118,14 @@ export function resolveTargets(resolved: Resolved, section: unknown): Record<str
   return targets;
 }
 
-/**
- * What may be referred to below a path of the file, beside what is known to all: names or, with a dot at the end, whole
- * families.
- */
+/** Returns the additional names in scope at a path. A name that ends in a dot is a prefix that matches any name. */
 export type NamesAt = (path: readonly PropertyKey[]) => readonly string[];
 
 export interface Substituted {
   readonly value: unknown;
-  /** Paths (joined) whose value came from a reference, for telling apart '7' and 7. */
+  /** Keys of the paths whose value came from a reference, to distinguish '7' from 7. */
   readonly replaced: Set<string>;
-  /** Paths (joined) that a stand-in went into, or a reference that nothing fills. */
+  /** Keys of the paths that contain a placeholder value or an unresolvable reference. */
   readonly poisoned: Set<string>;
 }
 
@@ -143,10 +138,7 @@ function holdsJson(mapping: Record<string, unknown>, key: string, path: readonly
   return key === 'json' || key === 'settings' || (key === 'equals' && 'json' in mapping);
 }
 
-/**
- * Puts known values into every text of the tree and reports every reference that nothing will ever fill. The tree is
- * not changed.
- */
+/** Returns a copy of the tree with the known values substituted, and reports every reference that can never be resolved. */
 export function substituteTree(tree: unknown, resolved: Resolved, namesAt: NamesAt): Substituted {
   const replaced = new Set<string>();
   const poisoned = new Set<string>();
@@ -188,7 +180,7 @@ function checkReferences(text: string, path: readonly PropertyKey[], resolved: R
     if (resolved.known.has(name) || local.includes(name) || local.some((family) => family.endsWith('.') && name.startsWith(family)))
       continue;
     const hint = hintForReference(name, local, [...local.filter((word) => !word.endsWith('.')), ...resolved.known.keys()]);
-    resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE_UNKNOWN', message: `\${${name}} is not known here`, hint });
+    resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE_UNKNOWN', message: `\${${name}} is not defined here`, hint });
   }
   return resolved.findings.length === before;
 }
@@ -197,9 +189,9 @@ function hintForReference(name: string, local: readonly string[], known: readonl
   const namesOf = (family: string): string[] => local.flatMap((word) => (word.startsWith(family) ? [word.slice(family.length)] : []));
   if (name.startsWith('captured.')) {
     const near = nearest(name.slice('captured.'.length), namesOf('captured.'));
-    return near === null ? 'nothing that comes before has it under captures' : `did you mean \${captured.${near}}?`;
+    return near === null ? 'no earlier request or message captures it' : `did you mean \${captured.${near}}?`;
   }
   if (nearest(name, known) === null && name.startsWith('meeting.') && namesOf('meeting.').length === 0)
-    return 'only groups with meetings (perMeeting: or meetings:) know ${meeting.NAME}';
+    return '${meeting.NAME} is available only in groups with meetings (perMeeting: or meetings:)';
   return nameHint(name, known);
 }

@@ -1,6 +1,6 @@
-// The cells of an .xlsx workbook (ECMA-376) as texts: what the sheet shows, because a PIN of 0471 and a date are numbers
-// with a format. Only amounts are taken without their format: nobody wants to send 1,234.50 EUR. Libraries: fflate
-// unpacks, saxes reads XML piece by piece, numfmt knows Excel's formats.
+// Reads the cells of an .xlsx workbook (ECMA-376) as the text that the sheet displays, because a PIN such as 0471 and a
+// date are stored as formatted numbers. Only amounts are read without their format, since 1,234.50 EUR is not a useful
+// value to send. It uses fflate for the zip archive, saxes for streaming XML, and numfmt for Excel's number formats.
 
 import { unzipSync } from 'fflate';
 import { format, getFormatFromId, getFormatInfo } from 'numfmt';
@@ -8,21 +8,21 @@ import { SaxesParser } from 'saxes';
 import { fail, ok, type Problem, type Result } from '../node/base/errors.ts';
 import { type Grid, trimCell, WIDTH_MAX } from './csv.ts';
 
-/** Unpacked size of one part of a workbook: half a million short rows. What is longer is better off as CSV. */
+/** Maximum uncompressed size of one workbook part, about half a million short rows. Larger tables should be CSV. */
 const PART_BYTES_MAX = 64 * 1024 * 1024;
 const PIECE_BYTES = 65_536;
-/** Elements within elements; a sheet has six. */
+/** Maximum XML nesting depth. A sheet has six levels. */
 const DEPTH_MAX = 100;
 const PARTS = /^xl\/(workbook\.xml|sharedStrings\.xml|styles\.xml|_rels\/workbook\.xml\.rels|worksheets\/[^/]+\.xml)$/;
 
-/** Cells that take their value from the merged one above them. */
+/** Maximum cells that are filled from a merged cell above them. */
 const MERGED_MAX = 1_000_000;
 
 export interface Workbook {
   readonly grid: Grid;
-  /** What a person sees otherwise than it is read. */
+  /** Notes on cells that are read differently from how they are displayed. */
   readonly notes: readonly Omit<Problem, 'file'>[];
-  /** Of the sheet that was read, and of all that a person sees. */
+  /** Name of the sheet that was read, and the names of all visible sheets. */
   readonly sheet: string;
   readonly sheets: readonly string[];
 }
@@ -35,7 +35,7 @@ interface Hooks {
   readonly close?: (name: string) => void;
 }
 
-/** Names without their prefixes: some programs write `x:row`. */
+/** Element names are passed without their namespace prefix, because some programs write `x:row`. */
 function readXml(bytes: Uint8Array | undefined, { open, text, close }: Hooks): void {
   if (bytes === undefined) return;
   const local = (name: string): string => name.slice(name.indexOf(':') + 1);
@@ -63,7 +63,7 @@ function readXml(bytes: Uint8Array | undefined, { open, text, close }: Hooks): v
   parser.close();
 }
 
-/** Texts that cells share; without the phonetic readings of Japanese ones. */
+/** Reads the shared strings, without the phonetic readings of Japanese text. */
 function sharedTexts(bytes: Uint8Array | undefined): string[] {
   const texts: string[] = [];
   let text = '';
@@ -87,10 +87,10 @@ function sharedTexts(bytes: Uint8Array | undefined): string[] {
   return texts;
 }
 
-/** Built-in formats that each computer shows in its own language: 01.03.2025 here is 3/1/2025 there. */
+/** Built-in date formats that depend on the locale: 01.03.2025 on one computer is 3/1/2025 on another. */
 const LOCAL_DATES: ReadonlySet<number> = new Set([14, 22]);
 
-/** The number format of each cell style, and the styles whose dates are as the computer has them. */
+/** Returns the number format of each cell style, and the styles with locale-dependent dates. */
 function formatsOf(bytes: Uint8Array | undefined): Pick<Book, 'formats' | 'localDates'> {
   const own = new Map<number, string>();
   const formats: string[] = [];
@@ -112,13 +112,13 @@ function formatsOf(bytes: Uint8Array | undefined): Pick<Book, 'formats' | 'local
   return { formats, localDates };
 }
 
-/** Kinds of formats that dress an amount. */
+/** Format types that only decorate an amount. */
 const AMOUNTS: ReadonlySet<string> = new Set(['general', 'grouped', 'currency', 'scientific']);
 
 function numberText(written: string, pattern: string, isFrom1904: boolean): string {
   const value = Number(written);
   if (written === '' || !Number.isFinite(value)) return written;
-  // 15 digits are what Excel itself keeps and shows.
+  // Excel keeps and displays 15 significant digits.
   const exact = Number(value.toPrecision(15));
   const plain = String(exact);
   const { type, isDate } = getFormatInfo(pattern);
@@ -128,31 +128,31 @@ function numberText(written: string, pattern: string, isFrom1904: boolean): stri
   return isShortened ? plain : shown;
 }
 
-/** `B3` -> 1. */
+/** Returns the zero-based column of a cell reference: 1 for `B3`. */
 function columnOf(reference: string): number {
   let column = 0;
   for (const letter of reference.replace(/\d+$/, '')) column = column * 26 + letter.charCodeAt(0) - 64;
   return column - 1;
 }
 
-/** XML has no room for some characters: `_x000D_` is the carriage return of a line end from Windows. */
+/** Unescapes characters that XML cannot contain, such as `_x000D_` for the carriage return of a Windows line break. */
 const written = (text: string): string =>
   text.includes('_x') ? text.replace(/_x([\dA-F]{4})_/gi, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16))) : text;
 
 interface Sheet {
   readonly rows: string[][];
-  /** Number of each row in the sheet. */
+  /** The sheet's row number for each row. */
   readonly lines: number[];
-  /** `A2:A4`. */
+  /** Merged ranges, such as `A2:A4`. */
   readonly merged: string[];
   readonly hidden: number[];
-  /** Rows with formulas that no spreadsheet has computed yet. */
+  /** Rows with formulas that have no cached value. */
   readonly uncomputed: number[];
-  /** Rows with dates that look otherwise on other computers. */
+  /** Rows with locale-dependent dates. */
   readonly localDates: number[];
 }
 
-/** A team that stands beside its three members is the team of each. */
+/** Copies the value of a vertically merged cell to each of its rows, such as a team name next to its three members. */
 function fillMerged({ rows, lines, merged }: Sheet): void {
   const rowAt = new Map(lines.map((line, index) => [line, rows[index]!]));
   const lineMax = lines.at(-1) ?? 0;
@@ -179,21 +179,21 @@ function notesOf({ hidden, uncomputed, localDates }: Sheet): Workbook['notes'] {
   return [
     ...note(
       hidden,
-      'the row is hidden, and read like the others',
-      'rows are hidden, and read like the others',
-      'delete them if they are not meant',
+      'the row is hidden, but is read like any other',
+      'rows are hidden, but are read like any other',
+      'delete them if they should not be used',
     ),
     ...note(
       uncomputed,
-      'a formula has no value yet, and is read as empty',
-      'rows have formulas without a value yet, which are read as empty',
-      'open the file in a spreadsheet, and save it',
+      'a formula has not been calculated, and is read as empty',
+      'rows have formulas that have not been calculated, which are read as empty',
+      'open the file in a spreadsheet program, and save it',
     ),
     ...note(
       localDates,
-      'a date is read as month/day/year, and may look otherwise in the sheet',
-      'rows have dates that are read as month/day/year, and may look otherwise in the sheet',
-      'give them a format of their own, such as YYYY-MM-DD',
+      'a date is read as month/day/year, and may be displayed differently in the sheet',
+      'rows have dates that are read as month/day/year, and may be displayed differently in the sheet',
+      'give them an explicit format, such as YYYY-MM-DD',
     ),
   ];
 }
@@ -298,7 +298,7 @@ function sheetsOf(parts: Readonly<Record<string, Uint8Array>>): { sheets: SheetP
   return { sheets, isFrom1904 };
 }
 
-/** `wanted`: the sheet's name; the first that is visible without. */
+/** `wanted` is the name of the sheet. It defaults to the first visible one. */
 export function readWorkbook(bytes: Uint8Array, wanted?: string): Result<Workbook> {
   const problem = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_DATA', line: 1, message, hint });
   try {
@@ -309,16 +309,17 @@ export function readWorkbook(bytes: Uint8Array, wanted?: string): Result<Workboo
         return !isTooLarge && PARTS.test(name);
       },
     });
-    if (isTooLarge) return problem(`has more than ${PART_BYTES_MAX / 1024 / 1024} MiB when unpacked`, 'save the sheet as "CSV UTF-8"');
-    if (parts['xl/workbook.xml'] === undefined) return problem('is a zip archive, but no .xlsx workbook', 'save the sheet as "CSV UTF-8"');
+    if (isTooLarge) return problem(`is larger than ${PART_BYTES_MAX / 1024 / 1024} MiB when decompressed`, 'save the sheet as "CSV UTF-8"');
+    if (parts['xl/workbook.xml'] === undefined)
+      return problem('is a zip archive, but not an .xlsx workbook', 'save the sheet as "CSV UTF-8"');
     const { sheets, isFrom1904 } = sheetsOf(parts);
     const seen = sheets.filter(({ isHidden, part }) => !isHidden && parts[part] !== undefined);
     const names = seen.map(({ name }) => name);
     const sheet = wanted === undefined ? seen[0] : sheets.find(({ name }) => name === wanted);
-    if (sheet === undefined) return problem(`has no sheet ${wanted ?? ''}`.trim(), `it has ${names.join(', ')}`);
+    if (sheet === undefined) return problem(`has no sheet ${wanted ?? ''}`.trim(), `its sheets are ${names.join(', ')}`);
     const book = { texts: sharedTexts(parts['xl/sharedStrings.xml']), ...formatsOf(parts['xl/styles.xml']), isFrom1904 };
     return ok({ ...readSheet(parts[sheet.part], book), sheet: sheet.name, sheets: names });
   } catch (error) {
-    return problem(`cannot be unpacked: ${(error as Error).message}`, 'save the sheet as "CSV UTF-8"');
+    return problem(`cannot be read as a workbook: ${(error as Error).message}`, 'save the sheet as "CSV UTF-8"');
   }
 }

@@ -1,5 +1,5 @@
-// A scenario in which everybody does what a recording did: its requests in their order, with the pauses between them,
-// against the hosts that it went to. What is sent by several requests stands once.
+// Generates a scenario in which every virtual user replays a recording: its requests in order, with the recorded think
+// times, against the recorded hosts. Headers that all requests share are written once.
 
 import { formatDuration } from '../../node/base/duration.ts';
 import { fail, ok, type Result } from '../../node/base/errors.ts';
@@ -18,18 +18,18 @@ import { listOfSteps, type Step, takeCommonHeaders } from './steps.ts';
 import { requestName, splitAddress, targetNames, urlText } from './urls.ts';
 import { inOneLine, remarked, yamlText } from './yaml-text.ts';
 
-/** Between two rounds of a journey without pauses. */
+/** Default think time for a journey that has no recorded pauses. */
 const THINK_MS = 1000;
 const STEP_MS = 200;
-/** Of every answer, where the recording has them: a login page would answer 200 to everything. */
-const EXPECTED = remarked('2xx', 'who is sent elsewhere, where the recording was not, has failed');
+/** Default expectation if the recording has statuses. Without it, a redirect to a login page would pass as a 200. */
+const EXPECTED = remarked('2xx', 'a redirect that was not in the recording counts as a failure');
 
 export function journeyScenario(recording: Recording): Result<ImportedScenario> {
   const { requests } = recording;
   for (let count = requests.length; count > 0; ) {
     const text = journeyText({ ...recording, requests: requests.slice(0, count) });
     if (text.text.length <= SCENARIO_BYTES_MAX) {
-      const cut = `only the first ${count} of ${requests.length} requests are in it: a scenario has at most 1 MiB`;
+      const cut = `only the first ${count} of ${requests.length} requests were imported: a scenario is limited to 1 MiB`;
       return ok({ ...text, notes: [...(count < requests.length ? [cut] : []), ...text.notes], needsSource: false });
     }
     count = Math.floor((count * 0.9 * SCENARIO_BYTES_MAX) / text.text.length);
@@ -37,8 +37,8 @@ export function journeyScenario(recording: Recording): Result<ImportedScenario> 
   return fail({
     code: 'QUILT_IMPORT',
     file: recording.from,
-    message: 'its first request is larger than a scenario may be',
-    hint: 'leave it out',
+    message: 'the first request exceeds the size limit of a scenario',
+    hint: 'remove that request',
   });
 }
 
@@ -64,13 +64,13 @@ function journeyText({
     });
     return { values, steps, behaviors: sockets.map((socket) => socketBehavior(socket, { values, requests, steps, targets, baseUrl })) };
   };
-  // Once to see what is sent at all, and then with what answers gave of it.
+  // Two passes: the first collects all sent values, and the second correlates them with the responses.
   const { sent } = written(new CarriedValues(variables)).values;
   const { values, steps, behaviors } = written(new CarriedValues(variables, sent));
   steps.forEach((step, index) => {
     const captures = requests[index]?.captures ?? values.capturesOf(index);
     if (captures !== undefined) step.captures = captures;
-    // What a person waits is last in a request, as it is in time.
+    // `think` is the last key of a request, matching the order of events.
     const { thinkMs } = requests[index] as SentRequest;
     if (thinkMs > 0) step.think = formatDuration(thinkMs);
   });
@@ -104,8 +104,8 @@ function journeyText({
     },
   };
   const opening = [
-    `From ${from.replace(/^.*\//s, '')}: what one person did there, done by ${QUICK_USERS} at once, again and again.`,
-    'More people, for longer: quilt-swarm run FILE --users 200 --for 10m',
+    `Imported from ${from.replace(/^.*\//s, '')}: one user's journey, repeated by ${QUICK_USERS} concurrent virtual users.`,
+    'For more users and a longer run: quilt-swarm run FILE --users 200 --for 10m',
   ];
   const own = [...secretNotes(values, variables), ...onceNotes(requests), ...socketNotes(sockets, behaviors)];
   return { text: yamlText(tree, opening), notes: [...own, ...notes] };
@@ -134,12 +134,12 @@ function stepOf(request: SentRequest, { values, targets, main }: Around): Step {
   const operation = operationOf(inBody.json);
   const name = requestName(method, address, url, operation?.name);
   const expected = answer === null ? undefined : expectedOf(answer.status, request.isFollowed === true);
-  // Who has no password shows a key in place of a name.
+  // With an empty password, the user name is an API key.
   const user = login?.password === '' ? values.write(login.user, { in: 'form', name: 'api_key' }) : values.literal(login?.user ?? '');
   const password = login === undefined ? '' : values.write(login.password, { in: 'form', name: 'password' });
   return {
     ...(name === undefined ? {} : { name }),
-    // Where there is a body, GET is worth a word.
+    // A GET with a body needs an explicit method.
     ...(method === 'GET' && body === null ? {} : { method }),
     url: address,
     ...(login === undefined ? {} : { auth: { [login.kind]: { user, password } } }),
@@ -155,7 +155,7 @@ function stepOf(request: SentRequest, { values, targets, main }: Around): Step {
 
 const hasStatus = (answer: Answer | null): boolean => answer !== null && answer.status > 0;
 
-/** What it was for the person may be so again; undefined: it went well at once. */
+/** Returns the expected statuses, which include the recorded one. Returns undefined for a plain success. */
 function expectedOf(status: number, isFollowed: boolean): string | undefined {
   if (status >= 300 && status < 400) return status === 304 ? '2xx, 304' : '3xx';
   const also = [...(isFollowed ? ['3xx'] : []), ...(status >= 400 ? [status] : [])];
@@ -171,21 +171,23 @@ function socketNotes(sockets: readonly SentSocket[], behaviors: readonly (Step |
   const left = sockets.filter((_, index) => behaviors[index] === null).map(({ url }) => url.replace(/\?.*/s, ''));
   return [
     ...(left.length < sockets.length
-      ? ['who holds a WebSocket is a group of its own: say what it does after its first words (send, replies)']
+      ? ['each WebSocket is a separate group: add what it does after its opening messages (send, replies)']
       : []),
-    ...(left.length > 0 ? [`left out: WebSocket ${left.join(', ')}; quilt-swarm new URL makes a scenario of one`] : []),
+    ...(left.length > 0 ? [`not imported: WebSocket ${left.join(', ')}; create a scenario for it with quilt-swarm new URL`] : []),
   ];
 }
 
 function onceNotes(requests: readonly SentRequest[]): string[] {
   const name = requests.flatMap(({ headers }) => headers).find(([name]) => OF_ONE_REQUEST.test(name))?.[0];
-  return name === undefined ? [] : [`left out: ${name}, with which the server would do the work once and then only repeat its answer`];
+  return name === undefined
+    ? []
+    : [`not imported: ${name}, because the server would process the request once and then only replay its response`];
 }
 
-/** `given`: variables that had no value in the recording. */
+/** `given` holds the variables that had no value in the recording. */
 function secretNotes({ variables }: CarriedValues, given: Recording['variables'] = {}): string[] {
   const names = [...variables.keys()].filter((name) => !Object.hasOwn(given, name));
   if (names.length === 0) return [];
   const are = names.length === 1 ? 'is a variable, with its value' : 'are variables, with their values';
-  return [`${names.join(', ')} ${are} in the file: take it out before others see it, and pass -e ${names[0]}=...`];
+  return [`${names.join(', ')} ${are} in the file: remove secrets before sharing it, and pass -e ${names[0]}=...`];
 }

@@ -1,10 +1,10 @@
-// The items of a list deep in a large JSON text, one at a time: what is done with an item is forgotten before the next
-// one is read, and a text that was cut off still gives all items before its end. Strings are jumped over, as most of a
-// large recording is in a few of them.
+// Iterates over the items of an array nested in a large JSON text, without parsing the whole text. Each item can be
+// discarded before the next is read, and a truncated text still yields all complete items. Strings are skipped quickly,
+// because they make up most of a large recording.
 
 export interface JsonItem {
   readonly at: number;
-  /** The item's own text; null when the whole text ends within it. */
+  /** The item's text, or null if the input ends within it. */
   readonly text: string | null;
 }
 
@@ -13,7 +13,7 @@ const BACKSLASH = 92;
 const isOpening = (code: number): boolean => code === 123 || code === 91;
 const isClosing = (code: number): boolean => code === 125 || code === 93;
 
-/** Behind the string that begins at `at`; -1 when it does not end. */
+/** Returns the index after the string that starts at `at`, or -1 if it is unterminated. */
 function endOfString(text: string, at: number): number {
   for (let end = text.indexOf('"', at + 1); end >= 0; end = text.indexOf('"', end + 1)) {
     let before = end - 1;
@@ -23,7 +23,7 @@ function endOfString(text: string, at: number): number {
   return -1;
 }
 
-/** Behind the value that begins at `at`; -1 when it does not end. */
+/** Returns the index after the value that starts at `at`, or -1 if it is unterminated. */
 function endOfValue(text: string, at: number): number {
   let depth = 0;
   for (let index = at; index < text.length; ) {
@@ -34,7 +34,7 @@ function endOfValue(text: string, at: number): number {
       continue;
     }
     if (isOpening(code)) depth++;
-    // Of a number or a word the end is what follows it.
+    // A number or literal ends at the next delimiter.
     else if (depth === 0 && (isClosing(code) || code === 44)) return index;
     else if (isClosing(code) && --depth === 0) return index + 1;
     index++;
@@ -50,7 +50,7 @@ function skipBetween(text: string, at: number): number {
   return BETWEEN.lastIndex;
 }
 
-/** Where the value of a member of the map at `at` begins; -1 when there is none. */
+/** Returns the start of a member's value in the object at `at`, or -1 if there is no such member. */
 function memberAt(text: string, at: number, name: string): number {
   if (text[at] !== '{') return -1;
   for (let key = skipBetween(text, at + 1); text[key] === '"'; ) {
@@ -65,7 +65,7 @@ function memberAt(text: string, at: number, name: string): number {
   return -1;
 }
 
-/** Null when there is no such list. */
+/** Returns null if there is no array at this path. */
 export function itemsAt(text: string, path: readonly string[]): Iterable<JsonItem> | null {
   let at = skipBetween(text, 0);
   for (const name of path) {

@@ -1,16 +1,16 @@
-// Protocols that ask one address for everything, and answer 200 to what failed: GraphQL (over HTTP) and JSON-RPC 2.0.
-// What such a request is known by is in its body, and so is whether it went well.
+// Recognizes GraphQL over HTTP and JSON-RPC 2.0, which use one URL for all operations and report errors with status
+// 200. The name of an operation is in the request body, and its errors are in the response body.
 
 export interface Operation {
   readonly name: string;
-  /** The member of an answer that tells of errors. */
+  /** The response member that reports errors. */
   readonly errors: string;
 }
 
-/** An operation without a name is known by its first field. */
+/** An anonymous operation is named after its first field. */
 const GRAPHQL = /^(?:\s|#[^\n]*\n)*(?:(?:query|mutation|subscription)\b\s*(?<name>[A-Za-z_]\w*)?[^{]*)?\{\s*(?<field>[A-Za-z_]\w*)/;
 
-/** Of a body; undefined: it is none of these. */
+/** Returns the operation of a request body, or undefined if it is neither protocol. */
 export function operationOf(json: unknown): Operation | undefined {
   if (typeof json !== 'object' || json === null) return undefined;
   const { operationName, query, jsonrpc, method } = json as Readonly<Record<string, unknown>>;

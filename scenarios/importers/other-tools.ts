@@ -1,4 +1,4 @@
-// Recognizes the files of other load testing tools, which cannot be imported, and says what to do instead.
+// Recognizes files of other load testing tools, which cannot be imported, and suggests what to do instead.
 
 export interface OtherTool {
   readonly about: string;
@@ -7,7 +7,7 @@ export interface OtherTool {
 
 const FROM_RECORDING = 'quilt-swarm new --from FILE converts curl commands or a HAR recording';
 const BY_GUIDE = `scenarios/COMING-FROM.md shows how to write it as a scenario; ${FROM_RECORDING}`;
-const BY_HAND = `quilt-swarm new writes a scenario to start from; ${FROM_RECORDING}`;
+const BY_HAND = `quilt-swarm new creates a starter scenario; ${FROM_RECORDING}`;
 
 const OTHERS: readonly (readonly [about: string, signature: RegExp, remedy: string])[] = [
   ['a k6 script', /\bfrom\s+['"]k6(\/[\w-]+)?['"]/, BY_GUIDE],

@@ -1,67 +1,68 @@
-// What somebody did, as requests in their order: the form that recordings and command lines are brought into before they
-// become a scenario (journey.ts). Texts are as they were sent, and no templates, unless `variables` says so.
+// The intermediate form of a recording: a sequence of requests. HAR files and command lines are converted to it before
+// they become a scenario (journey.ts). Texts are stored as they were sent and are not templates, unless `variables` is
+// set.
 
 export type Field = readonly [name: string, value: string];
 
 export interface SentPart {
   readonly name: string;
   readonly text: string;
-  /** Of a file: its name, and its content type. */
+  /** For a file: its name and content type. */
   readonly file?: string | undefined;
   readonly type?: string | undefined;
-  /** Its bytes are beside the scenario, at ./path. */
+  /** The file's path relative to the scenario, as ./path. */
   readonly path?: string | undefined;
 }
 
 export type SentBody =
-  /** Read by the content type. */
+  /** Interpreted according to the content type. */
   { readonly text: string } | { readonly parts: readonly SentPart[] } | { readonly path: string };
 
 export interface Answer {
   readonly status: number;
   readonly headers: readonly Field[];
-  /** Empty when the recording has none. */
+  /** Empty if the recording has no body. */
   readonly text: string;
 }
 
 export interface SentRequest {
   readonly method: string;
-  /** Absolute, http or https. */
+  /** An absolute http or https URL. */
   readonly url: string;
   readonly headers: readonly Field[];
   readonly body: SentBody | null;
   readonly answer: Answer | null;
-  /** The answer is that of where a redirect led. */
+  /** True if the response is that of a redirect's final target. */
   readonly isFollowed?: boolean | undefined;
-  /** Until the next one; 0 when nobody waited. */
+  /** Think time before the next request, or 0. */
   readonly thinkMs: number;
-  /** What later ones name of its answer already, as the scenario says it. */
+  /** Captures that later requests already refer to, in scenario syntax. */
   readonly captures?: Readonly<Record<string, unknown>>;
-  /** Keys of this request alone: timeout, retries, expect. */
+  /** Scenario keys for this request only: timeout, retries, expect. */
   readonly terms?: Readonly<Record<string, unknown>>;
   readonly login?: { readonly kind: 'basic' | 'digest'; readonly user: string; readonly password: string } | undefined;
 }
 
-/** A WebSocket connection. */
+/** A recorded WebSocket connection. */
 export interface SentSocket {
   readonly url: string;
   readonly headers: readonly Field[];
-  /** Texts that were sent as soon as it was open. */
+  /** Text messages sent right after the connection opened. */
   readonly said: readonly string[];
 }
 
 export interface Recording {
-  /** Of the scenario; letters, digits and dashes are kept. */
+  /** Name of the scenario. Only letters, digits and dashes are kept. */
   readonly name: string;
-  /** Where it is from, for the first line. */
+  /** The source file, for the opening comment. */
   readonly from: string;
   readonly requests: readonly SentRequest[];
   readonly sockets?: readonly SentSocket[];
-  /** Origins that answers send the client to, which follows. */
+  /** Origins that followed redirects lead to. */
   readonly ledTo?: readonly string[];
-  /** More keys of the behavior: cookies, redirects, insecureTls. */
+  /** Additional behavior keys: cookies, redirects, insecureTls. */
   readonly options: Readonly<Record<string, unknown>>;
   readonly notes: readonly string[];
-  /** Texts hold names already (${vars.X}), of these variables, and a literal `${` in them is escaped. */
+  /** If set, the texts already refer to these variables (${vars.X}), and a literal `${` in them is escaped. */
   readonly variables?: Readonly<Record<string, string>>;
 }

@@ -1,14 +1,13 @@
-// The commands in a piece of shell script, as lists of words: how bash and its kin read them, with what browsers write
-// for them ($'...'). Words are texts of a scenario: `${` is escaped, and a variable of the shell is one of the scenario,
-// unless the script says its value. Whoever pastes an address without quotes means all of it, whatever a shell would
-// make of its `&`.
+// Splits a shell script into commands and arguments as bash does, including the $'...' strings that browsers write. The
+// arguments are scenario text: `${` is escaped, and a shell variable becomes a scenario variable unless the script sets
+// it. An unquoted URL is kept whole, even though a shell would split it at `&`.
 
 import { fail, ok, type Problem, type Result } from '../../node/base/errors.ts';
 import { curlAt } from './curl-command.ts';
 import { handedOn, hereDocument } from './shell-input.ts';
 import { keptBy, replaceSubstitutions, type Substitution } from './shell-substitutions.ts';
 
-/** Stands for $NAME until the word is whole: zero bytes cannot be in one. `=1` is the second $(...) of the text. */
+/** Placeholder for $NAME until the word is complete. A word cannot contain NUL bytes. `=1` refers to the second $(...) of the script. */
 const shellVariable = (name: string): string => `\0${name}\0`;
 const SHELL_VARIABLE = /\0(=?\w+)\0/g;
 const ASSIGNMENT = /^([A-Za-z_]\w*)=([\s\S]*)$/;
@@ -17,13 +16,13 @@ export type Kept = readonly [name: string, where: ReturnType<typeof keptBy>];
 
 export interface ShellScript {
   readonly commands: readonly (readonly string[])[];
-  /** Variables that nobody sets in it. */
+  /** Variables that the script uses but does not set. */
   readonly unset: readonly string[];
-  /** Of commands whose answer is used later: its name there, and where in the answer it is. */
+  /** For commands whose response is used later: the variable name, and where the value is in the response. */
   readonly kept: ReadonlyMap<readonly string[], Kept>;
 }
 
-/** What is known where a command begins. */
+/** The shell's state at the start of a command. */
 interface ShellState {
   readonly set: Map<string, string>;
   readonly unset: Set<string>;
@@ -53,7 +52,7 @@ function commandsIn(script: string, state: ShellState): Result<ShellScript> {
   const commands: (readonly string[])[] = [];
   const substitutions: Substitution[] = [];
   const text = replaceSubstitutions(script, (found) => shellVariable(`=${substitutions.push(found) - 1}`));
-  /** A curl command is made where its answer is first needed. */
+  /** A substituted curl command is placed where its response is first needed. */
   const outputOf = ({ command, name }: Substitution): string => {
     const inner = commandsIn(command, state);
     const at = inner.ok ? inner.value.commands.findIndex((words) => curlAt(words) !== null) : -1;
@@ -83,11 +82,11 @@ function commandsIn(script: string, state: ShellState): Result<ShellScript> {
   let word: string | null = null;
   let isQuoted = false;
   let next = 0;
-  /** Where the lines end that a command reads: they are none. */
+  /** End of the current here-document, whose lines are not commands. */
   let behindInput = 0;
-  /** Where output goes is no word of the command, and neither is what it reads. */
+  /** The pending redirection operator. Its operand is not an argument of the command. */
   let redirection = '';
-  /** What the command is given to read; null when that is not known. */
+  /** The command's standard input, or null if it is unknown. */
   let input: string | null = null;
   const endWord = (): void => {
     if (word === null) return;
@@ -114,7 +113,7 @@ function commandsIn(script: string, state: ShellState): Result<ShellScript> {
     input = end === '|' ? handedOn(words) : null;
     words = [];
   };
-  // Within a word there may be others to read, with the same pattern.
+  // Set lastIndex on every iteration, because nested substitutions use the same pattern.
   for (let at = 0; at < text.length; at = next) {
     if (word === null && text[at] === '#') {
       const end = text.indexOf('\n', at);
@@ -150,7 +149,7 @@ const endlessQuote = (before: string): Problem => ({
   code: 'QUILT_IMPORT',
   line: before.split('\n').length,
   column: 1,
-  message: 'a quote that begins here has no end',
+  message: 'unterminated quote',
   hint: 'copy the whole command',
 });
 
@@ -161,10 +160,10 @@ function unusedName(name: string, kept: ShellScript['kept']): string {
   return unused;
 }
 
-/** $(cat token.txt): by its last word. */
+/** Names a substitution such as $(cat token.txt) after its last word. */
 const nameOfCommand = (command: string): string => /([A-Za-z_]\w*)\W*$/.exec(command)?.[1] ?? 'value';
 
-/** Within double quotes a backslash is one, but before these. */
+/** Inside double quotes, a backslash escapes only these characters. */
 const doubleText = (text: string): string =>
   text.replace(/\\(\r?\n|[$`"\\])|\$\{(\w+)[^}]*\}|\$([A-Za-z_]\w*)/g, (_, escaped, braced, name) =>
     escaped === undefined ? shellVariable(braced ?? name) : escaped.trim(),
@@ -195,7 +194,7 @@ function ansiText(text: string): string {
     else if (octal !== undefined) bytes.push(Number.parseInt(octal, 8) & 0xff);
     else {
       endBytes();
-      // Browsers write half of a pair after the other.
+      // Browsers write the two halves of a surrogate pair as separate escapes.
       if (short !== undefined) written += String.fromCharCode(Number.parseInt(short, 16));
       else if (long !== undefined) written += String.fromCodePoint(Math.min(0x10ffff, Number.parseInt(long, 16)));
       else written += plain ?? LETTERS[other ?? ''] ?? other;
@@ -205,7 +204,7 @@ function ansiText(text: string): string {
   return written;
 }
 
-/** Bytes are UTF-8 to a shell. Firefox writes \xe9 for an é, which is none. */
+/** Decodes bytes as UTF-8, falling back to Latin-1 because Firefox writes é as \xe9. */
 function textOf(bytes: readonly number[]): string {
   const buffer = Buffer.from(bytes);
   const text = buffer.toString('utf8');

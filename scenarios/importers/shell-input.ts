@@ -1,13 +1,13 @@
-// What a command of a shell script is given to read, as far as the script itself says it: `<<EOF` with the lines behind
-// it, `<<< text`, `< file`, or what echo and cat before a pipe hand on. In curl's words: a text, or `@file`.
+// Determines the standard input of a shell command from the script: a here-document (`<<EOF`), `<<< text`, `< file`, or
+// the output of echo or cat before a pipe. The result is in curl's notation: a text, or `@file`.
 
 export interface HereDocument {
   readonly text: string;
-  /** Behind its last line. */
+  /** Index after the last line of the here-document. */
   readonly end: number;
 }
 
-/** The lines behind the one that `at` is in, up to the word; null when that never comes. */
+/** Returns the lines after the one containing `at`, up to the delimiter, or null if the delimiter is missing. */
 export function hereDocument(script: string, at: number, word: string): HereDocument | null {
   const from = script.indexOf('\n', at) + 1;
   for (let line = from; line > 0 && line < script.length; ) {
@@ -19,7 +19,7 @@ export function hereDocument(script: string, at: number, word: string): HereDocu
   return null;
 }
 
-/** Of programs that only hand something on; null of all others. */
+/** Returns the output of echo, printf or cat, and null for any other program. */
 export function handedOn([program = '', ...words]: readonly string[]): string | null {
   if (/^(echo|printf)$/.test(program)) return words.filter((word) => !/^-[neE]+$/.test(word)).join(' ');
   return program === 'cat' && words.length === 1 ? `@${words[0]}` : null;

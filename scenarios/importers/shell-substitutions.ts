@@ -1,13 +1,13 @@
-// What a shell puts in place of a command: $(...) and `...`. They may have lines, quotes and each other in them, so they
-// are taken out before the words around them are read. What the commands behind a curl keep of its answer is a capture:
-// TOKEN=$(curl ... | jq -r .access_token).
+// Extracts command substitutions, $(...) and `...`, from a shell script. They can contain line breaks, quotes and other
+// substitutions, so they are removed before the surrounding words are parsed. A pipeline that filters curl's output
+// becomes a capture: TOKEN=$(curl ... | jq -r .access_token).
 
 import { parseJsonPath } from '../../node/base/json-path.ts';
 
-/** Nobody writes more of them within each other. */
+/** Maximum nesting depth. */
 const DEPTH_MAX = 20;
 
-/** Behind the end of the quote or substitution that begins at `from`; null when it has none. */
+/** Returns the index after the quote or substitution that starts at `from`, or null if it is unterminated. */
 function endOf(text: string, from: number, depth = 0): number | null {
   const [open = ''] = /^(?:\$?'|"|`|\$?\()/.exec(text.slice(from, from + 2)) ?? [];
   const close = open.endsWith('(') ? ')' : open.slice(-1);
@@ -29,15 +29,15 @@ function endOf(text: string, from: number, depth = 0): number | null {
 
 export interface Substitution {
   readonly command: string;
-  /** Of the variable that it is for; empty when it stands in a command. */
+  /** The variable that it is assigned to, or '' if it is used inside a command. */
   readonly name: string;
 }
 
-/** `placeOf` says what stands in the text in place of each. */
+/** `placeholderOf` returns the text that replaces each substitution. */
 export function replaceSubstitutions(script: string, placeOf: (substitution: Substitution) => string): string {
   if (!/`|\$\(/.test(script)) return script;
   const parts: string[] = [];
-  /** What stays begins here. */
+  /** Start of the text that has not been copied yet. */
   let from = 0;
   let isInDouble = false;
   for (let at = 0; at < script.length; at++) {
@@ -63,14 +63,14 @@ function endOfLine(text: string, from: number): number {
   return end < 0 ? text.length : end;
 }
 
-/** How other languages read JSON: ['a'], ["b"], [0], .get('c') */
+/** JSON access in other languages: ['a'], ["b"], [0], .get('c'). */
 const KEYS = /\[\s*(?:(['"])([\w-]+)\1|(\d+))\s*\]|\.get\(\s*(['"])([\w-]+)\4/g;
 
-/** Where in the answer that is what a pipeline behind curl lets through; null where that cannot be told. */
+/** Returns the capture that corresponds to the pipeline after curl, or null if it cannot be determined. */
 export function keptBy(pipeline: readonly (readonly string[])[]): string | { readonly text: true } | null {
   const [[program = '', ...words] = [], ...others] = pipeline;
   if (program === '') return { text: true };
-  // They change how it is written.
+  // These programs change only the formatting.
   if (/^(tr|cat|tee|head|tail|xargs|echo)$/.test(program)) return keptBy(others);
   const path = /(^|\/)jq$/.test(program)
     ? words.find((word) => word.startsWith('.'))?.replaceAll('.[', '[')

@@ -1,6 +1,7 @@
-// SIPp's XML as a group that runs it: the file stays what it is and where it is, and the scenario says whom it calls, as
-// whom, and how much. What a command line would have given besides (-inf, -s, -au, -ap, -key, -d) is seen from the names
-// in brackets. By patterns and not by an XML parser, because SIPp takes files that are no XML.
+// Imports a SIPp XML scenario as a group that runs it. The file stays unchanged and in place; the new scenario
+// specifies the server, the credentials and the load. The command-line options that it needs (-inf, -s, -au, -ap, -key,
+// -d) are inferred from its keywords in brackets. It is scanned with patterns rather than an XML parser, because SIPp
+// accepts files that are not well-formed.
 
 import { fail, ok, type Result } from '../../node/base/errors.ts';
 import { plainName, stemOf } from '../../node/base/plain-name.ts';
@@ -8,14 +9,14 @@ import { QUICK_MS, QUICK_USERS, quickStages } from '../quick.ts';
 import type { ImportedScenario, Importer, ImportSource } from './importer.ts';
 import { inOneLine, remarked, yamlText } from './yaml-text.ts';
 
-/** What SIPp fills in by itself, or from its command line by flags that the endpoint type sets. */
+/** Keywords that SIPp fills in automatically, or from flags that the endpoint type sets. */
 const OWN_KEYWORD =
   /^(remote_(ip|host|port)|transport|local_(ip|ip_type|port)|server_ip|(auto_)?media_(ip|port|ip_type)|rtpstream_.*|crypto.*|ueaescm.*|call_(number|id)|dynamic_id|cseq|pid|service|branch|msg_index|next_url|len|peer_tag_param|last_.*|routes|tdmmap|clock_tick|users|userid|timestamp|date|sipp_version|field\d*|file|fill|authentication)$/;
-/** SIPp's own bound is 256. */
+/** SIPp's own limit is 256. */
 const KEYWORD = /\[([A-Za-z_]\w{0,100})([^\]\n]{0,256})\]/g;
 
 export const sipp: Importer = {
-  about: "SIPp's XML",
+  about: 'SIPp XML',
   recognizes: ({ text }) => /<scenario[\s>]/.test(text.slice(0, 20_000)),
   read,
 };
@@ -25,21 +26,21 @@ function read(source: ImportSource): Result<ImportedScenario> {
   const text = source.text.replace(/<!--.*?(?:-->|$)/gs, '');
   const first = /<(send|recv|sendCmd|recvCmd)\b([^<>]*)>/.exec(text);
   const refuse = (message: string, hint: string): ReturnType<typeof fail> => fail({ code: 'QUILT_IMPORT', file: name, message, hint });
-  if (first === null) return refuse('sends nothing', 'is it the whole scenario?');
+  if (first === null) return refuse('sends no messages', 'check that the file contains the whole scenario');
   if (first[1] === 'recv' && first[2]?.includes('request='))
     return refuse(
-      'waits for calls, and load is made by who calls',
-      'import the side that calls; for phones that answer see answer of the sip endpoint',
+      'only waits for calls (UAS), so it generates no load',
+      'import the calling side (UAC); for phones that answer, see the answer option of the sip endpoint',
     );
   if (/<(sendCmd|recvCmd)\b/.test(text))
-    return refuse('talks to a second SIPp (3PCC), which a load shape has no place for', 'import a scenario that works alone');
-  const notes = ['it calls 127.0.0.1:5060: put the address of your server into it, or pass -e server=HOST:PORT'];
+    return refuse('uses a second SIPp instance (3PCC), which is not supported', 'import a scenario that runs in a single instance');
+  const notes = ["the scenario calls 127.0.0.1:5060: set your server's address in it, or pass -e server=HOST:PORT"];
   const keywords = [...text.matchAll(KEYWORD)].map(([, keyword = '', rest = '']) => ({ keyword, rest }));
   const inject = injectedBy(keywords, source, notes);
   const keys = new Set(keywords.map(({ keyword }) => keyword).filter((keyword) => !OWN_KEYWORD.test(keyword)));
-  if (keys.size > 0) notes.push(`${[...keys].map((key) => `[${key}]`).join(', ')}: fill in what -key gave`);
+  if (keys.size > 0) notes.push(`${[...keys].map((key) => `[${key}]`).join(', ')}: fill in the values that you passed with -key`);
   const asksForLogin = keywords.some(({ keyword, rest }) => keyword === 'authentication' && !rest.includes('username'));
-  if (asksForLogin) notes.push('it answers a challenge: fill in user and password, as -au and -ap gave them');
+  if (asksForLogin) notes.push('the scenario uses authentication: fill in user and password, as passed with -au and -ap');
   const hasOpenPause = [...text.matchAll(/<pause\b([^<>]*)>/g)].some(
     ([, said = '']) => !/milliseconds|distribution|variable|min|max/.test(said),
   );
@@ -60,14 +61,14 @@ function read(source: ImportSource): Result<ImportedScenario> {
           ...(text.includes('[service]') ? { user: remarked('service', '[service], -s') } : {}),
           ...(asksForLogin ? { auth: { user: 'user', password: 'password' } } : {}),
           ...(keys.size === 0 ? {} : { keys: Object.fromEntries([...keys].map((key) => [key, ''])) }),
-          ...(hasOpenPause ? { calls: { length: remarked('5s', 'of pauses that say no time of their own, -d') } } : {}),
+          ...(hasOpenPause ? { calls: { length: remarked('5s', 'length of pauses that have no duration, -d') } } : {}),
         },
       },
     },
-    // Where the XML takes no times, there would be none to judge.
+    // Without rtd attributes, the XML measures no response times to evaluate.
     thresholds: { sipp_calls_failed: 'count==0', ...(/\brtd=/.test(text) ? { sipp_response_time: 'p(95)<1000' } : {}) },
   };
-  const opening = [`Runs ${name} with SIPp, which must be on every machine. Calls at once are the endpoints: --users 200`];
+  const opening = [`Runs ${name} with SIPp, which must be installed on every machine. Each endpoint is one concurrent call: --users 200`];
   return ok({ text: yamlText(tree, opening), notes, needsSource: true });
 }
 
@@ -78,7 +79,7 @@ interface Keyword {
   readonly rest: string;
 }
 
-/** The tables that [field0] is from: those that the XML names, or the one that lies beside it and can be nothing else. */
+/** Returns the injection files for [field0] and so on: those that the XML names, or the only matching file next to it. */
 function injectedBy(keywords: readonly Keyword[], { name, beside = [] }: ImportSource, notes: string[]): readonly string[] {
   const fields = keywords.filter(({ keyword }) => /^field\d*$/.test(keyword));
   if (fields.length === 0) return [];
@@ -95,10 +96,10 @@ function injectedBy(keywords: readonly Keyword[], { name, beside = [] }: ImportS
   const twin = tables.find((table) => table.name.replace(/\.\w+$/, '') === name.replace(/\.\w+$/, ''));
   const table = twin ?? (tables.length === 1 ? tables[0] : undefined);
   if (named.size === 0 && table !== undefined) {
-    notes.unshift(`its users are from ${table.name}`);
+    notes.unshift(`users are read from ${table.name}`);
     return [table.name];
   }
   const wanted = named.size > 0 ? missing.join(', ') : `a CSV file with ${count} ${count === 1 ? 'column' : 'columns'}`;
-  notes.unshift(`it needs users: put ${wanted} beside it, and name it under behavior: inject: [./users.csv]`);
+  notes.unshift(`the scenario needs users: put ${wanted} next to it, and list it under behavior: inject: [./users.csv]`);
   return [];
 }

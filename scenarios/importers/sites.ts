@@ -1,11 +1,11 @@
-// Whose a host is, for recordings: load goes to the site that was visited and not to everybody whose pictures, counters
-// and advertisements were in its pages.
+// Determines which site a host belongs to, so that an imported recording sends load only to the visited site and not to
+// third parties that served images, analytics or advertisements.
 
 const LOOPBACK = /^(localhost|.*\.localhost|127\.[\d.]+|\[::1\])$/i;
-/** co.uk, com.au: who registers a name there gets three words. */
+/** Public suffixes such as co.uk and com.au, under which a registered domain has three labels. */
 const SHARED_ENDING = /^(com?|org|net|gov|edu|ac|gob|gouv|or|ne|go)\.[a-z]{2}$/i;
 
-/** Hosts of one site have the same: a.example.com and b.example.com, and every port of this machine. */
+/** Returns the same value for all hosts of a site: a.example.com and b.example.com, or every port of this machine. */
 export function siteOf(host: string): string {
   const name = host.replace(/:\d+$/, '').toLowerCase();
   if (LOOPBACK.test(name)) return 'localhost';
@@ -14,7 +14,7 @@ export function siteOf(host: string): string {
   return words.slice(SHARED_ENDING.test(words.slice(-2).join('.')) ? -3 : -2).join('.');
 }
 
-/** The site that most was asked of, among those that showed a page if there are any. */
+/** Returns the site with the most requests, considering only sites that served a page if there are any. */
 export function mainSite(visits: readonly { readonly host: string; readonly isPage: boolean }[]): string {
   const pages = new Set(visits.filter(({ isPage }) => isPage).map(({ host }) => siteOf(host)));
   const counts = new Map<string, number>();

@@ -1,6 +1,6 @@
-// WebSocket connections of a recording as groups of their own: each endpoint makes the requests that give it what the
-// connection needs (a token, the address of a room), connects, and says the first words that were said. A connection
-// that is let in by a cookie, or by what a redirect led to, would need the whole journey before it: that is not made.
+// Converts the WebSocket connections of a recording to separate groups. Each endpoint makes the requests that provide
+// what the connection needs (a token, a room URL), connects, and sends the recorded opening messages. A connection that
+// is authorized by a cookie or depends on a redirect would need the whole journey first, and is not imported.
 
 import { bodyKeys } from './body.ts';
 import type { CarriedValues } from './carried-values.ts';
@@ -9,23 +9,23 @@ import type { SentRequest, SentSocket } from './recording.ts';
 import type { Step } from './steps.ts';
 import { splitAddress, urlText } from './urls.ts';
 
-/** What a few calls and a handshake do without. */
+/** Headers that the setup requests and the handshake do not need. */
 const DULL = /^(accept-(encoding|language)|sec-websocket-.*|cookie)$/;
-/** Of `before`, by the endpoint type. */
+/** The endpoint type's limit on `before` requests. */
 const CALLS_MAX = 10;
 
 export interface Journey {
   readonly values: CarriedValues;
   readonly requests: readonly SentRequest[];
-  /** Of the requests, with all their keys. */
+  /** The scenario steps of the requests, with all their keys. */
   readonly steps: readonly Step[];
-  /** Origin -> name. */
+  /** Target names by origin. */
   readonly targets: ReadonlyMap<string, string>;
-  /** What is put before a path. */
+  /** Prefix for relative URLs. */
   readonly baseUrl: string;
 }
 
-/** The behavior of who holds this connection; null when that cannot be said in a few requests. */
+/** Returns the behavior of a group that holds this connection, or null if it cannot be set up with a few requests. */
 export function socketBehavior(socket: SentSocket, journey: Journey): Step | null {
   const { values, targets } = journey;
   const protocols = (headerOf(socket, 'sec-websocket-protocol') ?? '').split(/\s*,\s*/).filter((name) => name !== '');
@@ -56,14 +56,14 @@ const headerOf = ({ headers }: SentSocket, wanted: string): string | undefined =
 function addressOf(url: string, protocol: string | undefined, values: CarriedValues): string {
   const link = values.write(url, { in: 'path', name: '' });
   if (link.startsWith('${captured.')) return link;
-  // What Socket.IO says of itself it says anew: a session's id is nobody else's.
+  // Remove Socket.IO's own query parameters: the client adds them again, and a session ID cannot be reused.
   const own = protocol === 'socket.io' ? url.replace(/([?&])(?:EIO|transport|sid|t)=[^&]*(?=&|$)/g, '$1').replace(/&+/g, '&') : url;
   const plain = own.replace('?&', '?').replace(/[?&]$/, '');
   return urlText(plain.replace(/^ws/i, 'http'), values, ({ origin }) => values.literal(origin.replace(/^http/, 'ws')));
 }
 
 function helloOf(text: string, protocol: string | undefined, values: CarriedValues): Readonly<Record<string, unknown>>[] {
-  // Of Socket.IO's own words only who somebody is (40) and events (42) are the application's.
+  // Of the Socket.IO packets, only the connect packet with credentials (40) and events (42) belong to the application.
   if (protocol === 'socket.io' && !/^4[02][{["]/.test(text)) return [];
   const isEvent = protocol === 'socket.io' && text.startsWith('42');
   return [bodyKeys({ text: isEvent ? text.slice(2) : text }, 'application/json', values)];
@@ -74,7 +74,10 @@ const namesIn = (value: unknown): string[] =>
     ([, name = '']) => name,
   );
 
-/** The requests that capture what is named, and what these name; null when they are too many, or cannot stand alone. */
+/**
+ * Returns the requests that capture the referenced values, including their own dependencies. Returns null if there are
+ * too many or they cannot run on their own.
+ */
 function callsFor(behavior: Step, { values, requests, steps, baseUrl }: Journey): Step[] | null {
   const owners = new Map(requests.flatMap((_, index) => Object.keys(values.capturesOf(index) ?? {}).map((name) => [name, index] as const)));
   const needed = new Map<number, Set<string>>();

@@ -1,13 +1,13 @@
-// A list of requests as a person would write it: what all of them say stands once above them, the same request several
-// times in a row is one with `repeat`, and a list is no longer than the language allows.
+// Tidies a list of imported requests: headers that all of them share are moved to the behavior, identical consecutive
+// requests become one with `repeat`, and a list that exceeds the schema's limit is split.
 
-/** A request of a scenario, as it will be written. */
+/** A request of the generated scenario. */
 export type Step = Record<string, unknown>;
 
-/** Of a list of requests; a longer journey is several lists. */
+/** Maximum requests per list. A longer journey is split into nested lists. */
 const STEPS_MAX = 200;
 
-/** Takes out of all steps the header fields that all of them have alike; undefined when there are none. */
+/** Removes the headers that all steps share and returns them, or undefined if there are none. */
 export function takeCommonHeaders(steps: readonly Step[]): Readonly<Record<string, string>> | undefined {
   const headersOf = (step: Step): Record<string, string> => (step.headers ?? {}) as Record<string, string>;
   const [first, ...others] = steps;
@@ -21,11 +21,11 @@ export function takeCommonHeaders(steps: readonly Step[]): Readonly<Record<strin
   return common.length === 0 ? undefined : Object.fromEntries(common);
 }
 
-/** Who polls asks the same again and again. */
+/** Merges identical consecutive requests, as produced by polling. */
 function withRepeats(steps: readonly Step[]): Step[] {
   const counted: { readonly step: Step; readonly text: string; count: number }[] = [];
   for (const step of steps) {
-    // Long numbers are no JSON, and the same when they are the same.
+    // JSON cannot serialize a bigint, so it is compared as a string.
     const text = JSON.stringify(step, (_, value) => (typeof value === 'bigint' ? String(value) : value));
     const last = counted.at(-1);
     if (last?.text === text) last.count += 1;

@@ -1,10 +1,10 @@
-// Addresses of a recording in the words of a scenario: hosts become targets, paths stand below them, and what an answer
-// gave stays a name in them. By hand and not by URL, which would write some of them anew.
+// Converts the URLs of a recording to scenario syntax: hosts become targets, paths become relative, and values from
+// earlier responses become references. URLs are split by hand, because the URL parser would normalize some of them.
 
 import type { CarriedValues, Place } from './carried-values.ts';
 
 export interface Address {
-  /** https://host:port, or empty. */
+  /** https://host:port, or ''. */
   readonly origin: string;
   /** Path and query, as they were sent. */
   readonly rest: string;
@@ -17,13 +17,13 @@ export function splitAddress(url: string): Address {
 
 const LOOPBACK = /^(127(?:\.\d+){3}|\[::1\])(?=:|$)/;
 
-/** As its name begins: the first word of a host that has words, and of a number what it is the number of. */
+/** Returns the base of a target name: the first label of a host name, or `host_` and an IP address. */
 function wordOf(host: string): string {
   const own = host.replace(LOOPBACK, 'localhost');
   return /^[a-z][\w-]*(?=\.)/i.exec(own)?.[0] ?? (/^[\d[]/.test(own) ? `host_${own}` : own);
 }
 
-/** Origin -> name of its target. One is called service; of several, each has the first word of its host. */
+/** Maps origins to target names. A single origin is named `service`; with several, each is named after the first label of its host. */
 export function targetNames(origins: readonly string[]): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   const all = [...new Set(origins)];
@@ -38,7 +38,7 @@ export function targetNames(origins: readonly string[]): ReadonlyMap<string, str
             .replace(/^(?=[^A-Za-z_])/, '_')
             .slice(0, 40);
     let name = base;
-    // What ends in a port would have another one.
+    // Separate the counter from a trailing port number.
     for (let count = 2; [...names.values()].includes(name); count++) name = `${base}${/\d$/.test(base) ? '_' : ''}${count}`;
     names.set(origin, name);
   }
@@ -53,7 +53,7 @@ function decoded(text: string): string {
   }
 }
 
-/** `placeOf`: what stands before the path. */
+/** `prefixOf` returns the text that precedes the path. */
 export function urlText(url: string, values: CarriedValues, placeOf: (address: Address) => string): string {
   const address = splitAddress(url);
   const rest = address.rest.startsWith('/') ? address.rest : `/${address.rest}`;
@@ -61,7 +61,7 @@ export function urlText(url: string, values: CarriedValues, placeOf: (address: A
     const written = values.write(link, { in: 'path', name: '' });
     if (written.startsWith('${captured.')) return written;
   }
-  /** A part stays as it was encoded, unless it is a name now. */
+  /** A part keeps its original encoding unless it becomes a reference. */
   const part = (raw: string, place: Place): string => {
     const plain = place.in === 'query' ? decoded(raw.replaceAll('+', ' ')) : decoded(raw);
     const written = values.write(plain, place, place.in === 'path' && encodeURIComponent(plain) !== plain ? ' | url' : '');
@@ -82,12 +82,13 @@ export function urlText(url: string, values: CarriedValues, placeOf: (address: A
 }
 
 const NAME_LENGTH_MAX = 80;
-/** Longer ones fill a table's line. */
+/** Longer URLs get a name, because they would fill a table row. */
 const PLAIN_LENGTH_MAX = 50;
 
 /**
- * For tables and thresholds, where method and URL would not do: without the query, and with ids as {id}. `sent`: the
- * address as it was, for one that is a captured link now. `operation`: what it asks for there, of an address that takes all.
+ * Returns a request name for tables and thresholds where the method and URL are unsuitable. It omits the query and
+ * shows IDs as {id}. `sent` is the recorded URL, used if `url` is a captured link. `operation` is the GraphQL or
+ * JSON-RPC operation.
  */
 export function requestName(method: string, url: string, sent: string, operation: string | undefined): string | undefined {
   const isPlain = !/[?$]/.test(url) && url.length <= PLAIN_LENGTH_MAX;
