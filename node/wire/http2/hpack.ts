@@ -1,21 +1,21 @@
-// Header compression of HTTP/2 (RFC 7541), both ways, without I/O. What is sent is not Huffman-coded: that would save a
-// few bytes of a request's first appearance, and the table saves all of them from the second on. What comes in may be
-// hostile: sizes are bounded, and whatever is malformed ends as null.
+// HPACK header compression for HTTP/2 (RFC 7541), without I/O. The encoder does not use Huffman coding, which would
+// save only a few bytes on a field's first use; the dynamic table covers later uses. The decoder treats input as
+// untrusted: it limits sizes, and returns null for malformed blocks.
 
 import { huffmanBits, staticTable } from './hpack-tables.ts';
 
-/** A name in lower case, and its value; text of bytes (Latin-1). */
+/** A lower-case name and its value, as byte strings (Latin-1). */
 export type Field = readonly [name: string, value: string];
 
-/** RFC 7541, 4.1: what an entry counts beside its text. */
+/** Per-entry overhead (RFC 7541, 4.1). */
 const ENTRY_BYTES = 32;
 const TABLE_BYTES_DEFAULT = 4096;
-/** Of all fields of a message, unpacked: a small block may name a long field many times. */
+/** Maximum decoded size of a message's fields, because a small block can reference a long field many times. */
 export const FIELDS_BYTES_MAX = 256 * 1024;
 
 const sizeOf = ([name, value]: Field): number => name.length + value.length + ENTRY_BYTES;
 
-/** The newest entry has the index 62. */
+/** The dynamic table. The newest entry has index 62. */
 class Table {
   entries: Field[] = [];
   #bytes = 0;
@@ -41,18 +41,18 @@ class Table {
 const staticIndexes = new Map(staticTable.map(([name, value], at) => [`${name}\u0000${value}`, at + 1]));
 const staticNames = new Map([...staticTable].reverse().map(([name], at) => [name, staticTable.length - at]));
 
-/** How a field is written: remembered for the next time, or each time anew because it differs. */
+/** Whether a field is added to the dynamic table ('kept'), or sent without indexing because it varies ('passing'). */
 export type Manner = 'kept' | 'passing';
 
 export class HpackEncoder {
   readonly #table = new Table();
-  /** Counts what changed the table: as long as it stands, a block means the same. */
+  /** Number of changes to the dynamic table. An encoded block stays valid while this is unchanged. */
   changes = 0;
   #size = TABLE_BYTES_DEFAULT;
-  /** The smallest since the last block: the peer's table must lose what this one lost (RFC 7541, 4.2). */
+  /** The smallest size since the last block, which must be signaled so that the peer evicts the same entries (RFC 7541, 4.2). */
   #sizeToTell: number | null = null;
 
-  /** SETTINGS_HEADER_TABLE_SIZE of the peer; more than the default is not made use of. */
+  /** Applies the peer's SETTINGS_HEADER_TABLE_SIZE, capped at the default size. */
   limit(bytesMax: number): void {
     this.#size = Math.min(TABLE_BYTES_DEFAULT, bytesMax);
     this.#table.resize(this.#size);
@@ -76,7 +76,7 @@ export class HpackEncoder {
         writeInteger(bytes, 0x80, 7, known);
         continue;
       }
-      // A field that fills a good part of the table would only push the others out.
+      // A field that would fill half of the table is not indexed, because it would evict the others.
       const isKept = manner(name) === 'kept' && sizeOf(field) < TABLE_BYTES_DEFAULT / 2;
       const nameIndex = staticNames.get(name) ?? 0;
       if (isKept) writeInteger(bytes, 0x40, 6, nameIndex);
@@ -113,11 +113,11 @@ export class HpackDecoder {
   readonly #table = new Table();
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
-  /** A service answers the same block many times: read once, as long as it does not change the table. */
+  /** Caches the last block unless it changed the table, because servers often repeat a block. */
   #knownBlock: Buffer | null = null;
   #knownFields: readonly Field[] = [];
 
-  /** Null when malformed: the connection is of no more use (RFC 9113, 4.3). */
+  /** Returns null for a malformed block, after which the connection is unusable (RFC 9113, 4.3). */
   decode(block: Buffer): readonly Field[] | null {
     if (this.#knownBlock?.equals(block) === true) return this.#knownFields;
     this.#bytes = block;
@@ -188,10 +188,10 @@ export class HpackDecoder {
 }
 
 interface Length {
-  /** Of its codes, the first and how many there are. */
+  /** The first code of this length, and the number of such codes. */
   readonly first: number;
   readonly count: number;
-  /** Where their symbols begin in `symbols`. */
+  /** Offset of their symbols in `symbols`. */
   readonly offset: number;
 }
 
@@ -211,7 +211,7 @@ function lengthsOf(): readonly Length[] {
   return found;
 }
 
-/** RFC 7541, 5.2: null for codes that there are not, and for padding that is none. */
+/** Decodes a Huffman string (RFC 7541, 5.2). Returns null for an invalid code or invalid padding. */
 function unpack(bytes: Buffer, from: number, to: number): string | null {
   const unpacked: number[] = [];
   let code = 0;

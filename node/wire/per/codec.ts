@@ -1,6 +1,6 @@
-// Values of the types of schema.ts to and from the aligned Packed Encoding Rules (ITU-T X.691). A table becomes a tree of
-// coders when it is first used. Bad bytes are the peer's fault and give a failure; a value outside its type is ours and
-// fails an assertion, so users' text is checked before it gets here.
+// Encodes and decodes the types of schema.ts with the aligned Packed Encoding Rules (ITU-T X.691). A type is compiled
+// to a tree of coders on first use. Invalid input yields a failure value. Encoding an invalid value fails an assertion,
+// so user input must be validated beforehand.
 
 import { AssertionFailure, unreachable } from '../../base/assert.ts';
 import { type PerFailureKind, Reader, Refusal } from './reader.ts';
@@ -14,7 +14,7 @@ export { chosen } from './structured.ts';
 
 export interface PerFailure {
   readonly kind: PerFailureKind;
-  /** As `setup.conferenceID: ends too early`. Holds no text of the peer. */
+  /** For example `setup.conferenceID: truncated`. Never contains text from the peer. */
   readonly detail: string;
 }
 
@@ -22,16 +22,16 @@ export type PerResult<Value> =
   | { readonly ok: true; readonly value: Value; readonly byteLength: number }
   | { readonly ok: false; readonly failure: PerFailure };
 
-/** Four times what TPKT or UDP can carry. Joining the pieces of a long value costs the square of their number. */
+/** Four times the maximum of TPKT or UDP. Joining the fragments of a long value takes quadratic time. */
 const MESSAGE_BYTES_MAX = 256 * 1024;
 const PATH_NAMES_MAX = 6;
 
 const coders = new WeakMap<Shape, Coder>();
-/** Padding depends on the bit of a byte at which a value begins, so a constant has up to eight encodings. */
+/** Padding depends on the bit offset at which a value starts, so a constant has up to eight encodings. */
 const constants = new WeakMap<object, { readonly shape: Shape; readonly encodings: Bits[] }>();
 const sharedWriter = new Writer();
 
-/** The bytes are the caller's to keep. */
+/** Encodes a value into a new buffer. */
 export function encodePer<Value>(type: Type<Value>, value: NoInfer<Value>): Uint8Array {
   sharedWriter.atBit = 0;
   try {
@@ -43,7 +43,7 @@ export function encodePer<Value>(type: Type<Value>, value: NoInfer<Value>): Uint
   return sharedWriter.copy(0);
 }
 
-/** Reads one value from the start of `bytes`; another may follow at `byteLength`. The value holds no view of `bytes`. */
+/** Decodes one value from the start of `bytes`. Another may follow at `byteLength`. The value does not reference `bytes`. */
 export function decodePer<Value>(type: Type<Value>, bytes: Uint8Array): PerResult<Value> {
   if (bytes.length > MESSAGE_BYTES_MAX)
     return { ok: false, failure: { kind: 'too-large', detail: `more than ${MESSAGE_BYTES_MAX} bytes` } };
@@ -58,7 +58,7 @@ export function decodePer<Value>(type: Type<Value>, bytes: Uint8Array): PerResul
   }
 }
 
-/** Promises that the value of a SEQUENCE never changes: it is encoded once, and its bits are copied into every message that has it. */
+/** Marks a SEQUENCE value as immutable. It is encoded once, and its bits are copied into every message that contains it. */
 export function constantPer<Value extends object>(type: Type<Value>, value: NoInfer<Value>): Value {
   constants.set(value, { shape: type.shape, encodings: [] });
   return value;
@@ -135,7 +135,7 @@ function createCoder(shape: Shape): Coder {
       return { read: (reader) => coderOf(type).read(reader), write: (writer, value) => coderOf(type).write(writer, value) };
     }
     case 'opaque':
-      throw new AssertionFailure('only additions and open types have a length, and can be opaque');
+      throw new AssertionFailure('only extension additions and open types have a length, so only they can be opaque');
     default:
       return unreachable(shape);
   }

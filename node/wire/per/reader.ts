@@ -1,15 +1,15 @@
-// Reads the fields that aligned PER is made of (ITU-T X.691, clause 11) from bytes that nobody vouches for. All limits of
-// decoding are here: nothing is read past the end, nothing is allocated for bytes that are not there, and depth and the
-// number of values are counted. A refusal is thrown, and codec.ts turns it into a value.
+// Reads the primitive fields of aligned PER (ITU-T X.691, clause 11) from untrusted bytes. It enforces all decoding
+// limits: no reads past the end, no allocation for missing bytes, and a maximum depth and value count. It throws a
+// `PerError`, which codec.ts converts to a failure value.
 
-/** `unsupported`: may be right, but the table leaves it out. */
+/** 'unsupported' means that the input may be valid, but the type definition omits it. */
 export type PerFailureKind = 'truncated' | 'invalid' | 'unsupported' | 'too-deep' | 'too-large';
 
-/** No Error: a peer can cause thousands a second, and a stack trace costs more than a message. */
+/** Not an Error, because a peer can cause thousands per second and a stack trace costs more than decoding a message. */
 export class Refusal {
   readonly kind: PerFailureKind;
   readonly reason: string;
-  /** Names of the fields around the place, from the inside out. */
+  /** Names of the enclosing fields, innermost first. */
   readonly path: string[] = [];
 
   constructor(kind: PerFailureKind, reason: string) {
@@ -18,11 +18,11 @@ export class Refusal {
   }
 }
 
-/** Lengths from here on are sent in pieces of one to four times as much (11.9.3.8). */
+/** Values of this length or more are sent in fragments of one to four times this size (11.9.3.8). */
 export const FRAGMENT = 16_384;
-/** Sequences, choices and lists inside each other; each takes stack. */
+/** Maximum nesting of sequences, choices and lists, which limits stack use. */
 const DEPTH_MAX = 64;
-/** What one message can make us allocate. Items may take no bits at all, so its length alone is no bound. */
+/** Limits the allocations per message. Items can take zero bits, so the message length alone is not a limit. */
 const VALUES_MAX = 50_000;
 const VALUES_FREE = 256;
 const VALUES_PER_BYTE = 16;
@@ -38,7 +38,7 @@ export function bytesFor(largest: number): number {
 export class Reader {
   bytes: Uint8Array;
   atBit = 0;
-  /** Of the message, or of the open type that is being read. Always between two bytes. */
+  /** End of the message, or of the open type being read. Always byte-aligned. */
   endBit: number;
   depth = 0;
   #valuesLeft: number;
@@ -63,10 +63,10 @@ export class Reader {
   }
 
   need(bitCount: number): void {
-    if (this.atBit + bitCount > this.endBit) throw new Refusal('truncated', 'ends too early');
+    if (this.atBit + bitCount > this.endBit) throw new Refusal('truncated', 'truncated');
   }
 
-  /** Returns where the skipped bits begin. */
+  /** Returns the offset of the first skipped bit. */
   skip(bitCount: number): number {
     this.need(bitCount);
     this.atBit += bitCount;
@@ -85,14 +85,14 @@ export class Reader {
     return this.isSet(this.skip(1));
   }
 
-  /** At most 16. */
+  /** Reads at most 16 bits. */
   bits(count: number): number {
     let window = 0;
     for (let at = this.skip(count) >> 3; at * 8 < this.atBit; at++) window = (window << 8) | (this.bytes[at] as number);
     return (window >> (-this.atBit & 7)) & ((1 << count) - 1);
   }
 
-  /** A copy, filled up with zeros to whole bytes. */
+  /** Returns a copy, zero-padded to whole bytes. */
   field(bitCount: number): Uint8Array {
     this.need(bitCount);
     const copy = new Uint8Array((bitCount + 7) >> 3);
@@ -108,8 +108,8 @@ export class Reader {
   }
 
   unsigned(byteCount: number): number {
-    if (byteCount === 0) throw new Refusal('invalid', 'a number of no bytes');
-    if (byteCount > 6) throw new Refusal('unsupported', 'a number of more than 48 bits');
+    if (byteCount === 0) throw new Refusal('invalid', 'a number has zero length');
+    if (byteCount > 6) throw new Refusal('unsupported', 'a number exceeds 48 bits');
     this.align();
     let value = 0;
     for (let index = 0; index < byteCount; index++) value = value * 256 + this.bits(8);
@@ -131,13 +131,13 @@ export class Reader {
     return this.flag() ? this.unsigned(this.length()) : this.bits(6);
   }
 
-  /** An unconstrained length (11.9.3.5). From FRAGMENT on it is that of a piece, and another length follows the piece. */
+  /** An unconstrained length (11.9.3.5). A value of FRAGMENT or more is a fragment's length, and another length follows the fragment. */
   length(): number {
     this.align();
     const first = this.bits(8);
     if (first < 0x80) return first;
     if (first < 0xc0) return ((first & 0x3f) << 8) | this.bits(8);
-    if (first === 0xc0 || first > 0xc4) throw new Refusal('invalid', 'not a length');
+    if (first === 0xc0 || first > 0xc4) throw new Refusal('invalid', 'invalid length determinant');
     return (first & 7) * FRAGMENT;
   }
 }

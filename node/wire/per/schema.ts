@@ -1,11 +1,11 @@
-// The words in which ASN.1 types (ITU-T X.680) are written down as tables, and the TypeScript type of each one's values.
-// A table is plain data and costs next to nothing to load; codec.ts makes its coder at first use. Tags are taken to be
-// automatic, so the order of fields and alternatives in a table is their order on the wire.
+// Builders for writing ASN.1 types (ITU-T X.680) as plain data, with the TypeScript types of their values. A definition
+// is cheap to load, because codec.ts compiles it on first use. Automatic tagging is assumed, so fields and alternatives
+// must be listed in wire order.
 //
 //   Point ::= SEQUENCE { x INTEGER (0..255), tag OCTET STRING OPTIONAL, ..., shown BOOLEAN, style Style OPTIONAL }
 //   const Point = sequence({ x: integer(0, 255), tag: optional(octets()) }, { shown: BOOLEAN, style: OPAQUE });
 
-/** Of a number, or of a size. An open end is infinite. */
+/** A value or size constraint. An open end is infinite. */
 export interface Range {
   readonly min: number;
   readonly max: number;
@@ -24,7 +24,7 @@ export type Shape =
 
 export interface Type<Value = unknown> {
   readonly shape: Shape;
-  /** For the compiler only; never there. */
+  /** Exists only for type inference, never at run time. */
   readonly valueType?: readonly [Value];
 }
 
@@ -36,19 +36,19 @@ export type ValueOf<T extends Type> = NonNullable<T['valueType']>[0];
 export type Fields = Readonly<Record<string, Type | Optional>>;
 export type Alternatives = Readonly<Record<string, Type>>;
 
-/** The first bit is the highest of the first byte. */
+/** The first bit is the most significant bit of the first byte. */
 export interface Bits {
   readonly bytes: Uint8Array;
   readonly bitCount: number;
 }
 
-/** Something that a later version added: its place after the `...`, and its encoding. */
+/** An extension addition from a later version: its index after the `...`, and its encoding. */
 export interface UnknownExtension {
   readonly index: number;
   readonly bytes: Uint8Array;
 }
 
-/** Kept with a sequence whose sender has more or fewer additions than our table, so that it encodes to the same bytes. */
+/** Stored with a sequence whose sender has more or fewer additions than the local definition, so that it re-encodes identically. */
 export interface OtherVersion {
   readonly additionCount: number;
   readonly unknown: readonly UnknownExtension[];
@@ -62,19 +62,19 @@ export type SequenceValue<Root extends Fields, Added extends Fields> = {
   [Name in Exclude<keyof Root, OptionalNames<Root>>]: ValueOf<Root[Name]>;
 } & { [Name in OptionalNames<Root>]?: ValueOf<Root[Name]> } & Some<Added> & { otherVersion?: OtherVersion };
 
-/** Exactly one key is there. Test a NULL with `!== undefined`: its value is `null`. */
+/** Exactly one key is set. Test a NULL alternative with `!== undefined`, because its value is `null`. */
 export type ChoiceValue<All extends Alternatives> = Some<All> & { unknownExtension?: UnknownExtension };
 
 export const NULL: Type<null> = { shape: { kind: 'null' } };
 export const BOOLEAN: Type<boolean> = { shape: { kind: 'boolean' } };
-/** OBJECT IDENTIFIER, as `0.0.8.245.0.15`. */
+/** OBJECT IDENTIFIER in dotted form, such as `0.0.8.245.0.15`. */
 export const OID: Type<string> = { shape: { kind: 'oid' } };
-/** An addition, or the inside of `open`, that is not looked into: its value is its encoding. */
+/** An extension addition or `open` content that is not decoded. Its value is its encoding. */
 export const OPAQUE: Type<Uint8Array> = { shape: { kind: 'opaque' } };
-/** Holds the place of a root alternative or optional field that the table leaves out. A message that has it is refused. */
+/** A placeholder for a root alternative or optional field that is not defined. A message that contains it is rejected. */
 export const UNSUPPORTED: Type<never> = { shape: { kind: 'unsupported' } };
 
-/** No argument: any size. One: exactly that size. */
+/** With no argument, any size. With one, exactly that size. */
 const size = (min?: number, max?: number): Range => ({ min: min ?? 0, max: max ?? min ?? Infinity });
 
 export const integer = (min = -Infinity, max = Infinity): Type<number> => ({ shape: { kind: 'integer', range: { min, max } } });
@@ -83,10 +83,10 @@ export const bits = (min?: number, max?: number): Type<Bits> => ({ shape: { kind
 
 const text = (range: Range, codeMax: number, alphabet?: string): Type<string> => ({ shape: { kind: 'text', range, codeMax, alphabet } });
 
-/** `alphabet` is the constraint FROM, in any order. */
+/** `alphabet` is the FROM constraint, in any order. */
 export const ia5String = (min?: number, max?: number, alphabet?: string): Type<string> => text(size(min, max), 0x7f, alphabet);
 export const bmpString = (min?: number, max?: number): Type<string> => text(size(min, max), 0xffff);
-/** Read as Latin-1. PER does not see its constraints. */
+/** Decoded as Latin-1. Its constraints are not PER-visible. */
 export const GENERAL_STRING: Type<string> = text(size(), 0xff);
 
 /** SEQUENCE OF and SET OF. */
@@ -103,8 +103,9 @@ export function extensible<Value>(type: Type<Value>): Type<Value> {
 export const optional = <Value>(type: Type<Value>): Optional<Value> => ({ shape: type.shape, isOptional: true });
 
 /**
- * `additions` is what follows the `...`; `{}` if nothing does. All additions are optional, since older senders lack them:
- * who sends must give those that the ASN.1 of the version he claims demands. The table may stop after the last one used.
+ * `additions` has the fields after the `...`, or is `{}` if there are none. All additions are optional, because older
+ * senders lack them, but a sender must include those that its declared version requires. The definition may end after
+ * the last one used.
  */
 export function sequence<Root extends Fields, Added extends Fields = None>(
   root: Root,
@@ -113,7 +114,7 @@ export function sequence<Root extends Fields, Added extends Fields = None>(
   return { shape: { kind: 'sequence', root, additions } };
 }
 
-/** `additions` as in `sequence`. */
+/** `additions` is as in `sequence`. */
 export function choice<Root extends Alternatives, Added extends Alternatives = None>(
   root: Root,
   additions?: Added,
@@ -121,15 +122,15 @@ export function choice<Root extends Alternatives, Added extends Alternatives = N
   return { shape: { kind: 'choice', root, additions } };
 }
 
-/** Neighbours of one type: `choice(each(NULL, 'strict', 'loose'), {})`, or spread among other fields. */
+/** Declares consecutive fields of one type: `choice(each(NULL, 'strict', 'loose'), {})`, or spread among other fields. */
 export function each<T extends Type, const Name extends string>(type: T, ...names: Name[]): Record<Name, T> {
   const fields = {} as Record<Name, T>;
   for (const name of names) fields[name] = type;
   return fields;
 }
 
-/** An open type (TYPE-IDENTIFIER.&Type), which is also how an OCTET STRING that holds an encoding looks. */
+/** An open type (TYPE-IDENTIFIER.&Type). An OCTET STRING that contains an encoding has the same wire format. */
 export const open = <Value>(inner: Type<Value>): Type<Value> => ({ shape: { kind: 'open', inner } });
 
-/** For a type that contains itself, or stands further down: `recursive((): Type<Tree> => Tree)`. */
+/** For a type that contains itself or is defined later: `recursive((): Type<Tree> => Tree)`. */
 export const recursive = <Value>(resolve: () => Type<Value>): Type<Value> => ({ shape: { kind: 'recursive', resolve } });

@@ -1,11 +1,11 @@
-// The coders of types without parts: NULL, BOOLEAN, INTEGER and OBJECT IDENTIFIER (ITU-T X.691, clauses 18, 12, 13, 24).
-// Like all coders they can write whatever they have read, so a peer's value may be sent back unchecked.
+// PER coders for the primitive types NULL, BOOLEAN, INTEGER and OBJECT IDENTIFIER (ITU-T X.691, clauses 18, 12, 13 and
+// 24). Like all coders, they can write any value that they have read, so a peer's value can be echoed unchecked.
 
 import { bytesFor, type Reader, Refusal } from './reader.ts';
 import type { Range } from './schema.ts';
 import type { Writer } from './writer.ts';
 
-/** Both throw a Refusal. */
+/** Both methods throw a `PerError`. */
 export interface Coder<Value = unknown> {
   read(reader: Reader): Value;
   write(writer: Writer, value: Value): void;
@@ -20,7 +20,7 @@ function refuse(): never {
 
 export const unsupportedCoder: Coder = { read: refuse, write: refuse };
 
-/** Writes the bit that an extensible range has, and tells whether `value` is inside the range. */
+/** Writes the extension bit of an extensible range, and returns whether `value` is within the range. */
 export function writeIsInside(writer: Writer, { min, max, isExtensible }: Range, value: number, what: string): boolean {
   const isInside = value >= min && value <= max;
   if (isExtensible) writer.flag(!isInside);
@@ -46,7 +46,7 @@ export class IntegerCoder implements Coder<number> {
   }
 
   write(writer: Writer, value: number): void {
-    if (!Number.isSafeInteger(value)) throw new Refusal('invalid', `${value} is no integer`);
+    if (!Number.isSafeInteger(value)) throw new Refusal('invalid', `${value} is not an integer`);
     const { min, max } = this.#range;
     const isSigned = !writeIsInside(writer, this.#range, value, 'value') || min === -Infinity;
     if (isSigned) writer.numberWithLength(value, bytesFor(2 * (value < 0 ? -value - 1 : value)));
@@ -55,9 +55,9 @@ export class IntegerCoder implements Coder<number> {
   }
 }
 
-/** The cost of an arc grows with the square of its length. One that holds a UUID has 19 bytes. */
+/** Decoding an arc takes quadratic time. An arc that holds a UUID has 19 bytes. */
 const OID_BYTES_MAX = 127;
-/** The same few identifiers come in every message. */
+/** Cache size. The same few identifiers occur in every message. */
 const OIDS_REMEMBERED_MAX = 256;
 
 function remembering(convert: (from: string) => string): (from: string) => string {
@@ -73,7 +73,7 @@ function remembering(convert: (from: string) => string): (from: string) => strin
   };
 }
 
-/** `contents` are those of X.690, 8.19, a character a byte. Peers send none for an identifier that they have not set. */
+/** `contents` is the X.690 (8.19) encoding, one character per byte. Peers send it empty for an unset identifier. */
 const dottedOf = remembering((contents) => {
   if (contents.charCodeAt(contents.length - 1) >= 0x80) throw new Refusal('invalid', 'an object identifier ends inside an arc');
   const arcs: bigint[] = [];
@@ -96,7 +96,7 @@ function contentsOfArc(arc: bigint, more = 0): string {
 
 const contentsOf = remembering((dotted) => {
   if (dotted === '') return '';
-  if (!/^([01]\.[1-3]?\d|2\.\d+)(\.\d+)*$/.test(dotted)) throw new Refusal('invalid', `${dotted} is no object identifier`);
+  if (!/^([01]\.[1-3]?\d|2\.\d+)(\.\d+)*$/.test(dotted)) throw new Refusal('invalid', `${dotted} is not an object identifier`);
   const [first = 0n, second = 0n, ...rest] = dotted.split('.').map(BigInt);
   return [first * 40n + second, ...rest].map((arc) => contentsOfArc(arc)).join('');
 });

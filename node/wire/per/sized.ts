@@ -1,13 +1,12 @@
-// The coders of types that have a size: strings of bits, octets and characters, and lists (ITU-T X.691, clauses 16, 17, 30
-// and 20). How a size is told, and how a long value goes in pieces (11.9), is the same for all; they differ in their items
-// and in when those begin at a byte.
+// PER coders for the sized types: bit, octet and character strings, and lists (ITU-T X.691, clauses 16, 17, 30 and 20).
+// They share the length encoding and fragmentation (11.9), and differ in their items and alignment.
 
 import { bitsFor, FRAGMENT, type Reader, Refusal } from './reader.ts';
 import type { Bits, Range } from './schema.ts';
 import { type Coder, writeIsInside } from './simple.ts';
 import type { Writer } from './writer.ts';
 
-/** A size that may be larger is told as if it had no bounds. */
+/** A size with a larger upper bound is encoded as unconstrained. */
 const CONSTRAINED_MAX = 65_535;
 
 abstract class SizedCoder<Value> implements Coder<Value> {
@@ -112,7 +111,7 @@ export class TextCoder extends SizedCoder<string> {
   readonly #characterBits: number;
   /** In ascending order. */
   readonly #permitted: readonly number[] | undefined;
-  /** Characters go by their place in the alphabet when their own codes do not fit (30.5.4). */
+  /** Characters are encoded by their index in the alphabet if their codes do not fit (30.5.4). */
   readonly #byPlace: readonly number[] | undefined;
 
   constructor(range: Range, codeMax: number, alphabet: string | undefined) {
@@ -135,7 +134,7 @@ export class TextCoder extends SizedCoder<string> {
 
   protected readItems(reader: Reader, count: number): string {
     reader.need(count * this.#characterBits);
-    // Joined at the end: a string that grew by `+=` stays a chain of pieces for as long as a call keeps it.
+    // Joined at the end, because a string built with `+=` stays a rope for as long as a call retains it.
     const characters: string[] = [];
     while (characters.length < count) {
       const sent = reader.bits(this.#characterBits);

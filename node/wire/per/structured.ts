@@ -1,6 +1,5 @@
-// The coders of SEQUENCE, CHOICE and open types (ITU-T X.691, clauses 19, 23 and 11.2). What follows a type's `...` travels
-// with its length, so an addition that the table lacks, or that holds something which the table leaves out, is kept as bytes
-// and written again in its place.
+// PER coders for SEQUENCE, CHOICE and open types (ITU-T X.691, clauses 19, 23 and 11.2). Extension additions are
+// length-prefixed, so one that is unknown or has unsupported content is kept as bytes and re-encoded in place.
 
 import { FRAGMENT, type Reader, Refusal } from './reader.ts';
 import type { OtherVersion, UnknownExtension } from './schema.ts';
@@ -10,7 +9,7 @@ import type { Writer } from './writer.ts';
 
 export interface Member {
   readonly name: string;
-  /** Of an addition: that of the open type around it. */
+  /** For an addition, the coder of the enclosing open type. */
   readonly coder: Coder;
   readonly isOptional: boolean;
 }
@@ -18,7 +17,7 @@ export interface Member {
 type Sequence = Record<string, unknown> & { otherVersion?: OtherVersion };
 type Choice = Record<string, unknown> & { unknownExtension?: UnknownExtension };
 
-/** An open type that is not looked into. */
+/** An open type that is not decoded. */
 export const opaqueCoder = new OctetsCoder({ min: 0, max: Infinity });
 
 export class OpenCoder implements Coder {
@@ -51,7 +50,7 @@ export class OpenCoder implements Coder {
     }
   }
 
-  /** Written in place behind one byte for the length, and moved if that turns out too few. */
+  /** Writes in place after a one-byte length, and moves the encoding if the length needs more bytes. */
   write(writer: Writer, value: unknown): void {
     writer.align();
     const lengthAt = writer.reserve(8) >> 3;
@@ -87,7 +86,7 @@ function writeMember(writer: Writer, { name, coder }: Member, value: unknown): v
   }
 }
 
-/** False, with the reader where it was, if the addition has to be kept as bytes. */
+/** Returns false, with the reader's position restored, if the addition must be kept as bytes. */
 function maybeReadAddition(reader: Reader, member: Member | undefined, into: Record<string, unknown>): boolean {
   if (member === undefined) return false;
   const { atBit, depth } = reader;
@@ -102,7 +101,7 @@ function maybeReadAddition(reader: Reader, member: Member | undefined, into: Rec
   }
 }
 
-/** The longest sequence of H.323 has about thirty. */
+/** The longest H.323 sequence has about thirty. */
 const ADDITIONS_MAX = 256;
 
 export class SequenceCoder implements Coder<Sequence> {
@@ -178,14 +177,14 @@ function maybeWriteAdditions(writer: Writer, additions: readonly Member[], value
   return true;
 }
 
-/** The name of the alternative that a CHOICE's value holds; `unknownExtension` for one that the table lacks. */
+/** Returns the name of a CHOICE value's alternative, or `unknownExtension` for an unknown one. */
 export function chosen<Value extends object>(value: Value): keyof Value & string {
   for (const name in value) if (value[name] !== undefined) return name;
   throw new Refusal('invalid', 'no alternative is chosen');
 }
 
 export class ChoiceCoder implements Coder<Choice> {
-  /** The root, then the additions. */
+  /** The root alternatives, followed by the additions. */
   readonly #members: readonly Member[];
   readonly #indexes: ReadonlyMap<string, number>;
   readonly #rootCount: number;
@@ -219,7 +218,7 @@ export class ChoiceCoder implements Coder<Choice> {
     } else if (this.#isExtensible && value.unknownExtension) {
       this.#writeIndex(writer, this.#rootCount + value.unknownExtension.index);
       opaqueCoder.write(writer, value.unknownExtension.bytes);
-    } else throw new Refusal('invalid', `${name} is no alternative`);
+    } else throw new Refusal('invalid', `${name} is not an alternative of this choice`);
   }
 
   #writeIndex(writer: Writer, index: number): void {

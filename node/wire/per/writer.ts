@@ -1,5 +1,6 @@
-// Writes the fields that aligned PER is made of (ITU-T X.691, clause 11): the mirror of reader.ts. One writer serves many
-// messages. A byte is cleared when its first bit is written, so padding is zero and nothing is cleared between messages.
+// Writes the primitive fields of aligned PER (ITU-T X.691, clause 11), as the counterpart of reader.ts. One writer is
+// reused for many messages. A byte is cleared when its first bit is written, so padding is zero without clearing
+// between messages.
 
 import { bitsFor, bytesFor, FRAGMENT } from './reader.ts';
 import type { Bits } from './schema.ts';
@@ -16,7 +17,7 @@ export class Writer {
     this.bits(isSet ? 1 : 0, 1);
   }
 
-  /** At most 16, and `value` fits them. */
+  /** Writes at most 16 bits. `value` must fit in them. */
   bits(value: number, count: number): void {
     const bytes = this.#withRoom(3);
     const at = this.atBit >> 3;
@@ -28,7 +29,7 @@ export class Writer {
     this.atBit += count;
   }
 
-  /** Writes zeros that `set` may change later, and returns where they begin. */
+  /** Writes zeros that `set` may change later, and returns their offset. */
   reserve(bitCount: number): number {
     for (let left = bitCount; left > 0; left -= 16) this.bits(0, Math.min(left, 16));
     return this.atBit - bitCount;
@@ -51,7 +52,7 @@ export class Writer {
     if ((bitCount & 7) > 0) this.bits((source[fromByte + wholeBytes] as number) >> (-bitCount & 7), bitCount & 7);
   }
 
-  /** A negative value comes out in two's complement. */
+  /** A negative value is written in two's complement. */
   number(value: number, byteCount: number): void {
     if (byteCount > 1) this.number(Math.floor(value / 256), byteCount - 1);
     this.align();
@@ -80,7 +81,10 @@ export class Writer {
     else this.bits(value, 6);
   }
 
-  /** An unconstrained length (11.9.3.5). Returns how much of `count` it announced; from FRAGMENT on, another must follow. */
+  /**
+   * Writes an unconstrained length (11.9.3.5) and returns how much of `count` it covers. If that is FRAGMENT_SIZE or
+   * more, another length must follow.
+   */
   length(count: number): number {
     this.align();
     const fragments = Math.min(Math.floor(count / FRAGMENT), 4);
@@ -90,7 +94,7 @@ export class Writer {
     return fragments > 0 ? fragments * FRAGMENT : count;
   }
 
-  /** Ends an encoding that began at `fromByte`: whole bytes, and one at least (11.1). Returns how many. */
+  /** Pads an encoding that began at `fromByte` to whole bytes, at least one (11.1). Returns its length. */
   complete(fromByte: number): number {
     if (this.atBit === fromByte * 8) this.bits(0, 8);
     this.align();
@@ -105,14 +109,14 @@ export class Writer {
     return this.#bytes.slice(fromByte, (this.atBit + 7) >> 3);
   }
 
-  /** What was written from `fromBit` on, behind as many zeros as came before it in its first byte. */
+  /** Returns the bits written since `fromBit`, preceded by zeros for the earlier bits of the first byte. */
   since(fromBit: number): Bits {
     const bytes = this.copy(fromBit >> 3);
     bytes[0] = (bytes[0] ?? 0) & (0xff >> (fromBit & 7));
     return { bytes, bitCount: this.atBit - (fromBit & ~7) };
   }
 
-  /** Writes what `since` gave, at the same bit of a byte. */
+  /** Writes a result of `since` at the same bit offset within a byte. */
   repeat({ bytes, bitCount }: Bits): void {
     const at = this.atBit >> 3;
     const before = (this.atBit & 7) === 0 ? 0 : (this.#bytes[at] as number);

@@ -1,18 +1,18 @@
-// The still picture as AV1 in the payloads of "RTP Payload Format for AV1", section 4: one OBU a frame, and the sequence
-// header before that of a key frame. Layers are not told here but in a header extension, dependencies.ts.
+// Packetizes the still image as AV1 ("RTP Payload Format for AV1", section 4): one OBU per frame, with a sequence
+// header before each keyframe. Layer information goes in a header extension (dependencies.ts).
 
 import { BitReader } from './bits.ts';
 import { AV1_KEY, AV1_REPEAT, AV1_SEQUENCE } from './grey-frames.ts';
 import { byHeight, zeroFilled } from './still.ts';
 import type { PictureFormat } from './types.ts';
 
-// The aggregation header: Z, Y, where W stands, N.
+// The aggregation header: Z, Y, the position of W, and N.
 const CONTINUES = 0x80;
 const GOES_ON = 0x40;
 const COUNT_SHIFT = 4;
 const NEW_SEQUENCE = 0x08;
 
-// An OBU's header.
+// Fields of an OBU header.
 const TYPE = 0x78;
 const SEQUENCE_HEADER = 1 << 3;
 const FRAME = 6 << 3;
@@ -24,7 +24,7 @@ const KEY = byHeight((height) =>
 );
 const REPEAT = byHeight((height) => Buffer.of(FRAME, ...AV1_REPEAT[height]));
 
-/** leb128(), as far as a packet needs it. */
+/** Reads a leb128(), truncated to the sizes that a packet can have. */
 function readLength(reader: BitReader): number {
   let length = 0;
   for (let shift = 0, hasMore = true; hasMore; shift += 7) {
@@ -34,7 +34,7 @@ function readLength(reader: BitReader): number {
   return length & 0xffff;
 }
 
-/** Reads timing_info() and decoder_model_info(); how many bits an operating point's parameters have, 0 without a model. */
+/** Reads timing_info() and decoder_model_info(). Returns the size in bits of an operating point's parameters, or 0 without a model. */
 function readTiming(reader: BitReader): number {
   reader.skip(64);
   if (reader.flag()) reader.golomb();
@@ -74,7 +74,7 @@ function keyHeight(bytes: Uint8Array, start: number, end: number): number {
   if (start >= end || (first & (CONTINUES | NEW_SEQUENCE)) !== NEW_SEQUENCE) return -1;
   const count = (first >> COUNT_SHIFT) & 3;
   const reader = new BitReader(bytes.subarray(start + 1, end));
-  // Some senders leave a temporal delimiter before it. Where elements are counted, the last one has no length.
+  // Some senders put a temporal delimiter first. If the elements are counted, the last one has no length field.
   for (let element = 1; ; element++) {
     const length = element === count ? 0 : readLength(reader);
     const header = reader.bits(8);

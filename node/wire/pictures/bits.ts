@@ -1,5 +1,5 @@
-// Fields of any number of bits, the highest first, as the headers of video codecs have them. For what is made once or read
-// once a key frame: neither class is meant for every packet.
+// Reads and writes bit fields, most significant bit first, as in video codec headers. Both classes are meant for
+// one-time or per-keyframe use, not for every packet.
 
 export class BitWriter {
   readonly #bytes: number[] = [];
@@ -14,7 +14,7 @@ export class BitWriter {
     return this;
   }
 
-  /** ue(v), exponential Golomb: H.264, 9.1. */
+  /** Writes ue(v), an exponential Golomb code (H.264, 9.1). */
   golomb(...values: readonly number[]): this {
     for (const value of values) {
       const length = 32 - Math.clz32(value + 1);
@@ -31,7 +31,7 @@ export class BitWriter {
     return Buffer.from(this.#bytes);
   }
 
-  /** Closes a NAL unit and puts in the bytes that keep its content from looking like a start code: H.264, 7.4.1. */
+  /** Completes a NAL unit and inserts the emulation prevention bytes (H.264, 7.4.1). */
   unit(header: number): Buffer {
     this.bits(1, 1).align();
     const bytes = [header];
@@ -48,7 +48,7 @@ export class BitWriter {
   }
 }
 
-/** Beyond the end it reads zeros, and says so afterwards. */
+/** Reads zeros past the end, and then reports `isOverrun`. */
 export class BitReader {
   readonly #bytes: Uint8Array;
   #bitIndex = 0;

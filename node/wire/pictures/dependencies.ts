@@ -1,25 +1,25 @@
-// The dependency descriptor ("RTP Payload Format for AV1", appendix A), by which an SFU drops temporal layers without
-// reading the payload. Every packet names a template; the first one of a key frame brings the templates, L1T1 or L1T3.
-// The picture's size is left out, so that it fits the 16 bytes of a one-byte header extension.
+// Writes the dependency descriptor ("RTP Payload Format for AV1", Appendix A), which lets an SFU drop temporal layers
+// without reading the payload. Every packet references a template, and the first packet of a keyframe carries the L1T1
+// or L1T3 templates. The resolution is omitted, so that the descriptor fits in a 16-byte one-byte header extension.
 
 import { BitWriter } from './bits.ts';
 import { copy, sinceBase } from './still.ts';
 import type { Picture } from './types.ts';
 
-/** What a picture is to a decode target, in the order of the codes: absent, discardable, a point to switch at. */
+/** Decode target indications, in code order: not present, discardable, switch. */
 const INDICATIONS = '-DS';
 
 interface Template {
   readonly layer: number;
   /** One of INDICATIONS for each decode target. */
   readonly targets: string;
-  /** Pictures back to the one that it needs, and to the last one of layer 0. 0: none. */
+  /** Distance in frames to the reference frame, and to the last layer 0 frame. 0 means none. */
   readonly back: number;
   readonly chainBack: number;
 }
 
 function structureOf(targetCount: number, templates: readonly Template[]): Uint8Array {
-  // Only the structure is present, and its templates count from 0.
+  // Only the structure is present, and its template IDs start at 0.
   const writer = new BitWriter().bits(0b10000, 5).bits(0, 6);
   writer.bits(targetCount - 1, 5);
   for (const [index, { layer }] of templates.entries()) {
@@ -50,7 +50,7 @@ const L1T3 = structureOf(3, [
 ]);
 const TEMPLATE_SINCE_BASE = [1, 3, 2, 4];
 
-/** The extension's body for packet `index` of `count`: 3 bytes, or up to 16 where a key frame begins. Returns its end. */
+/** Writes the descriptor for packet `index` of `count`: 3 bytes, or up to 16 at the start of a keyframe. Returns the end offset. */
 export function writeDependencies(picture: Picture, index: number, count: number, into: Uint8Array, at: number): number {
   const isKey = picture.sinceKey === 0;
   const template = isKey ? 0 : (TEMPLATE_SINCE_BASE[sinceBase(picture)] as number);

@@ -1,4 +1,4 @@
-// The formats of the still picture, by the name that their codec has in SDP.
+// The payload formats of the still image, by SDP codec name.
 
 import { av1 } from './av1.ts';
 import { h264 } from './h264.ts';

@@ -1,7 +1,7 @@
-// A grey picture as real encoders wrote it: a key frame, and a frame that changes nothing, not even what the next one is
-// decoded with. So it may follow any number of times, and any of them may be left out. Each size was made by
+// A gray image as encoded by real encoders: a keyframe, and a delta frame that changes nothing, not even the decoder
+// state. The delta frame can therefore be repeated or dropped freely. Each size was generated with
 //
-//   ffmpeg -f lavfi -i nullsrc=1280x720,lutyuv=128:128:128 -frames 2 -threads 1 -crf 63 OPTIONS grey.ivf
+//   ffmpeg -f lavfi -i nullsrc=1280x720,lutyuv=128:128:128 -frames 2 -threads 1 -crf 63 OPTIONS gray.ivf
 
 import { type ByHeight, byHeight } from './still.ts';
 
@@ -39,7 +39,7 @@ export const VP9_REPEAT = decoded({
 });
 
 // -c libaom-av1 -usage realtime -cpu-used 8 -lag-in-frames 0 -aom-params enable-order-hint=0:enable-cdef=0
-// Each is the content of one OBU, without header and size.
+// Each entry is the content of one OBU, without its header and size.
 export const AV1_SEQUENCE = decoded({
   180: 'AAAABDz+zNmACA==',
   360: 'AAAADMT/ZzZgAg==',

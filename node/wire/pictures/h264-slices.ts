@@ -1,6 +1,6 @@
-// H.264 for room systems and for bridges that transcode: the grey picture, with as many uncompressed macroblocks (I_PCM)
-// as its bytes pay for, which change from frame to frame. No unit is larger than a packet, so the stream is right in the
-// single NAL unit mode, the only one that every receiver takes (H.241), and in the non-interleaved one.
+// Generates decodable H.264 for room systems and transcoding bridges: the gray image, plus as many changing
+// uncompressed macroblocks (I_PCM) as the byte budget allows. No NAL unit exceeds a packet, so the stream is valid in
+// both single NAL unit mode, which every receiver supports (H.241), and non-interleaved mode.
 
 import type { BitWriter } from './bits.ts';
 import { greyBlocks, keyHeader, PICTURE_PARAMETERS, repeatHeader, sequenceParameters } from './h264-units.ts';
@@ -9,30 +9,30 @@ import type { PictureHeight } from './types.ts';
 
 export interface SlicedFrame {
   readonly height: PictureHeight;
-  /** 0: a key frame. */
+  /** Frames since the last keyframe, or 0 for a keyframe. */
   readonly sinceKey: number;
-  /** Wanted of all units with their overhead; it gets more where the bare picture needs more. */
+  /** Target size of all NAL units, including their overhead. The result is larger if the bare image needs more. */
   readonly bytes: number;
-  /** What makes no whole macroblock is filled up, at the price of a packet. Otherwise it is left out. */
+  /** Pads any remainder smaller than a macroblock with filler, at the cost of a packet. Otherwise the remainder is dropped. */
   readonly isExact: boolean;
-  /** At least 400: one macroblock and the header of its slice. */
+  /** Must be at least 400, for one macroblock and its slice header. */
   readonly unitBytesMax: number;
-  /** Of the packet around each unit. */
+  /** Packet overhead per NAL unit. */
   readonly overheadBytes: number;
 }
 
 const SAMPLES = 384;
-/** With its type. */
+/** Size of an I_PCM macroblock, including its mb_type. */
 const RAW_BYTES = SAMPLES + 2;
 const SLICE_BYTES_MAX = 12;
 /** mb_type I_PCM, in I and in P slices. */
 const RAW_TYPE = { key: 25, repeat: 30 };
-/** Level 3.1 wants pictures compressed to a quarter (table A-1, MinCR). */
+/** Level 3.1 requires a compression ratio of at least 4 (Table A-1, MinCR). */
 const RAW_SHARE_MAX = 0.24;
 const FILLER = 12;
 const FILLER_BYTES_MIN = 2;
 
-/** The NAL units of a frame, each the payload of one packet. */
+/** Returns the NAL units of a frame, one per packet. */
 export function slicedFrame(frame: SlicedFrame): Uint8Array[] {
   const { height, sinceKey, bytes, isExact, unitBytesMax, overheadBytes } = frame;
   const blocks = macroblockCount(height);
@@ -60,19 +60,19 @@ export function slicedFrame(frame: SlicedFrame): Uint8Array[] {
   return units;
 }
 
-/** Raw macroblocks come last: beside one, a grey one would be coded by other tables. */
+/** Raw macroblocks come last, because a gray one next to them would be coded with different tables. */
 function slice(sinceKey: number, firstBlock: number, plainCount: number, rawCount: number): Uint8Array {
   const isKey = sinceKey === 0;
   const writer = isKey ? greyBlocks(keyHeader(firstBlock, 0), plainCount) : repeatHeader(firstBlock, sinceKey, 1).golomb(plainCount);
   for (let index = 0; index < rawCount; index++) {
-    // None is skipped between two.
+    // No macroblocks are skipped between two raw ones.
     if (!isKey && index > 0) writer.golomb(0);
     writeSamples(writer.golomb(isKey ? RAW_TYPE.key : RAW_TYPE.repeat), sinceKey + firstBlock + plainCount + index);
   }
   return writer.unit(isKey ? 0x65 : 0x41);
 }
 
-/** Within the range of video, so never zero: nothing needs escaping, and the size is known. */
+/** Samples stay in the video range and are never zero, so no escaping is needed and the size is known. */
 function writeSamples(writer: BitWriter, seed: number): void {
   writer.align();
   for (let index = 0; index < SAMPLES; index++) writer.bits(16 + (((index + seed) ** 2 * 73) % 211), 8);

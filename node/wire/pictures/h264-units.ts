@@ -1,5 +1,6 @@
-// NAL units of H.264 (section 7.3): those of a grey picture in constrained baseline, and the height in anybody's sequence
-// parameter set. Pictures of upper temporal layers are nobody's reference and take no frame number, so they leave no gap.
+// Builds the H.264 NAL units (section 7.3) of a gray image in Constrained Baseline, and reads the height from any
+// sequence parameter set. Frames of upper temporal layers are not referenced and take no frame number, so dropping them
+// leaves no gap.
 
 import { BitReader, BitWriter } from './bits.ts';
 import { macroblockCount, widthOf } from './still.ts';
@@ -7,31 +8,31 @@ import type { PictureHeight } from './types.ts';
 
 const FRAME_NUMBER_BITS = 4;
 const ORDER_BITS = 7;
-/** After so many pictures both numbers begin again, with and without layers. */
+/** The frame number and the picture order count both wrap after this many frames, with or without layers. */
 export const SLICE_CYCLE = 64;
 
 export function sequenceParameters(height: PictureHeight): Uint8Array {
   const rows = Math.ceil(height / 16);
   const writer = new BitWriter().bits(0x42e0, 16).bits(height > 720 ? 40 : 31, 8);
-  // Set 0; slices say their order themselves; one reference frame, no gaps.
+  // SPS ID 0, explicit picture order counts, one reference frame, no frame number gaps.
   writer.golomb(0, FRAME_NUMBER_BITS - 4, 0, ORDER_BITS - 4, 1).bits(0, 1);
   writer.golomb(widthOf(height) / 16 - 1, rows - 1);
-  // Whole frames, cropped at the bottom.
+  // Progressive frames, cropped at the bottom.
   writer.bits(0b111, 3).golomb(0, 0, 0, (rows * 16 - height) / 2);
-  // Of the VUI only the restrictions: nothing is reordered, so that a decoder holds no picture back.
+  // The VUI has only the bitstream restrictions. They rule out reordering, so that a decoder does not delay frames.
   writer.bits(0b1_00000000_11, 11).golomb(0, 0, 15, 15, 0, 1);
   return writer.unit(0x67);
 }
 
 export const PICTURE_PARAMETERS: Uint8Array = Buffer.of(0x68, 0xce, 0x38, 0x80);
 
-/** Of an IDR slice. Key frames that follow each other must differ in `parity`. */
+/** Header of an IDR slice. Consecutive keyframes must differ in `parity`. */
 export function keyHeader(firstBlock: number, parity: number): BitWriter {
   const writer = new BitWriter().golomb(firstBlock, 7, 0).bits(0, FRAME_NUMBER_BITS).golomb(parity);
   return writer.bits(0, ORDER_BITS).bits(0, 2).golomb(0);
 }
 
-/** A byte each: intra 16x16 from the mean of the neighbours, which is grey where there are none; nothing added. */
+/** One byte per macroblock: intra 16x16 with DC prediction, which is gray without neighbors, and no residual. */
 export function greyBlocks(writer: BitWriter, count: number): BitWriter {
   for (let left = count; left > 0; left--) writer.bits(0b00100_1_1_1, 8);
   return writer;
@@ -40,7 +41,7 @@ export function greyBlocks(writer: BitWriter, count: number): BitWriter {
 export const keySlice = (height: PictureHeight, parity: number): Uint8Array =>
   greyBlocks(keyHeader(0, parity), macroblockCount(height)).unit(0x65);
 
-/** Of a P slice. */
+/** Header of a P slice. */
 export function repeatHeader(firstBlock: number, sinceKey: number, referenceEvery: number): BitWriter {
   const writer = new BitWriter().golomb(firstBlock, 5, 0).bits(Math.ceil(sinceKey / referenceEvery), FRAME_NUMBER_BITS);
   writer.bits(2 * sinceKey, ORDER_BITS).bits(0, sinceKey % referenceEvery === 0 ? 3 : 2);
@@ -53,7 +54,7 @@ export function repeatSlice(height: PictureHeight, sinceKey: number, referenceEv
   return writer.unit(sinceKey % referenceEvery === 0 ? 0x41 : 0x01);
 }
 
-/** Baseline, main and extended: always 4:2:0 with 8 bits. */
+/** Baseline, Main and Extended are always 8-bit 4:2:0. */
 const PLAIN_PROFILES = [66, 77, 88];
 const CHROMA_420 = 1;
 const CHROMA_444 = 3;
@@ -70,7 +71,7 @@ function skipScalingList(reader: BitReader, size: number): void {
   }
 }
 
-/** Reads what the high profiles add, and returns chroma_format_idc. */
+/** Reads the additional fields of the High profiles, and returns chroma_format_idc. */
 function readChroma(reader: BitReader): number {
   const chroma = reader.golomb();
   if (chroma === CHROMA_444) reader.skip(1);
@@ -92,7 +93,7 @@ function skipOrder(reader: BitReader): void {
   skipNumbers(reader, reader.golomb());
 }
 
-/** Of a sequence parameter set without its NAL header; 0 if it is cut off or makes no sense. */
+/** Returns the height in a sequence parameter set without its NAL header, or 0 if it is truncated or invalid. */
 export function sequenceHeight(escaped: Uint8Array): number {
   const reader = new BitReader(escaped.filter((byte, at) => !(byte === 3 && escaped[at - 1] === 0 && escaped[at - 2] === 0)));
   const profile = reader.bits(24) >> 16;

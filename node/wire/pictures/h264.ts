@@ -1,6 +1,7 @@
-// The still picture as H.264 in the payloads of RFC 6184, packetization-mode 1, filled up with filler units as encoders at
-// a constant rate do. A key frame is a STAP-A of the parameter sets, its slice in FU-A fragments, then fillers; any other
-// picture a STAP-A of slice and filler, then fillers, all of one size. As for SFUs, a key frame begins with its SPS.
+// Packetizes the still image as H.264 (RFC 6184, packetization-mode 1), padded with filler NAL units as by a
+// constant-bitrate encoder. A keyframe is a STAP-A of the parameter sets, its slice in FU-A fragments, and then
+// fillers. Any other frame is a STAP-A of its slice and a filler, followed by fillers of the same size. As in SFUs, a
+// keyframe is detected by its SPS.
 
 import { keySlice, PICTURE_PARAMETERS, repeatSlice, SLICE_CYCLE, sequenceHeight, sequenceParameters } from './h264-units.ts';
 import { byHeight, copy } from './still.ts';
@@ -35,12 +36,12 @@ function fragments(unit: Uint8Array): Uint8Array[] {
   return payloads;
 }
 
-/** A picture without its fillers. */
+/** A frame without its fillers. */
 interface Content {
-  /** Payloads that go as they are, and their size together. */
+  /** Payloads that are sent unchanged, and their total size. */
   readonly whole: readonly Uint8Array[];
   readonly wholeBytes: number;
-  /** A STAP-A that the first filler completes. */
+  /** A partial STAP-A that the first filler completes. */
   readonly begun: Uint8Array | null;
 }
 
@@ -49,7 +50,7 @@ function keyContent(height: PictureHeight, parity: number): Content {
   return { whole, wholeBytes: whole.reduce((sum, payload) => sum + payload.length, 0), begun: null };
 }
 
-/** Made when first needed: most processes never send H.264. */
+/** Built on first use, because most processes never send H.264. */
 const made = byHeight((): Record<'key' | 'plain' | 'layered', Content[]> => ({ key: [], plain: [], layered: [] }));
 
 function contentOf({ height, number, sinceKey, isLayered }: Picture): Content {
@@ -64,7 +65,7 @@ function contentOf({ height, number, sinceKey, isLayered }: Picture): Content {
   return cycle[place];
 }
 
-/** Of the payloads with a filler in them. */
+/** Returns the total size of the payloads that contain filler. */
 function filledBytes(picture: Picture, { wholeBytes, begun }: Content): number {
   return Math.max(Math.ceil(picture.bytes) - wholeBytes, FILLER_BYTES_MIN + (begun === null ? 0 : begun.length + LENGTH_BYTES));
 }

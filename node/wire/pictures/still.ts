@@ -1,5 +1,6 @@
-// What the formats share: sizes, the rhythm of temporal layers, and the cutting of a frame into packets. VP8, VP9 and AV1
-// all end a frame with arithmetic code that a decoder leaves when the picture is whole, so zeros behind it are never read.
+// Helpers shared by the payload formats: frame sizes, the temporal layer pattern, and splitting a frame into packets.
+// VP8, VP9 and AV1 frames end in arithmetic-coded data that a decoder stops reading once the frame is complete, so zero
+// padding is harmless.
 
 import { PICTURE_PAYLOAD_BYTES, type Picture, type PictureFormat, type PictureHeight } from './types.ts';
 
@@ -11,10 +12,10 @@ export function byHeight<Value>(make: (height: PictureHeight) => Value): ByHeigh
 
 export const widthOf = (height: PictureHeight): number => (height * 16) / 9;
 
-/** Of 16 by 16 pixels, as VP8 and H.264 have them. */
+/** Number of 16x16 macroblocks, as in VP8 and H.264. */
 export const macroblockCount = (height: PictureHeight): number => (widthOf(height) / 16) * Math.ceil(height / 16);
 
-/** Pictures since the last one of layer 0: 0 to 3. */
+/** Frames since the last layer 0 frame, from 0 to 3. */
 export const sinceBase = ({ isLayered, sinceKey }: Picture): number => (isLayered ? sinceKey % 4 : 0);
 
 export function temporalLayer(picture: Picture): number {
@@ -22,13 +23,13 @@ export function temporalLayer(picture: Picture): number {
   return place % 2 === 1 ? 2 : place / 2;
 }
 
-/** Fifteen bits behind the flag that says so, as VP8 and VP9 have it. */
+/** Writes a 15-bit picture ID with its M bit, as in VP8 and VP9. */
 export function writePictureId({ number }: Picture, into: Uint8Array, at: number): void {
   into[at] = 0x80 | (number >> 8);
   into[at + 1] = number;
 }
 
-/** Copies source[from, until) without making a view of it. Nearly all frames are a few dozen bytes. */
+/** Copies source[from, until) without creating a view. Nearly all frames are a few dozen bytes. */
 export function copy(source: Uint8Array, from: number, until: number, into: Uint8Array, at: number): number {
   let end = at;
   for (let index = from; index < until; index++) into[end++] = source[index] as number;
@@ -36,14 +37,14 @@ export function copy(source: Uint8Array, from: number, until: number, into: Uint
 }
 
 export interface ZeroFilled {
-  /** The same in every packet. */
+  /** Must be the same in every packet. */
   readonly descriptorBytes: number;
   writeDescriptor(picture: Picture, isFirst: boolean, isLast: boolean, into: Uint8Array, at: number): void;
-  /** What follows the descriptors, before the zeros. */
+  /** Returns the frame data that follows the descriptors, before the zero padding. */
   contentOf(picture: Picture): Uint8Array;
 }
 
-/** Packets of one size, the last one at most a few bytes shorter, as segmentation offload needs them. */
+/** Produces packets of equal size, with the last at most a few bytes shorter, as segmentation offload requires. */
 export function zeroFilled({ descriptorBytes, writeDescriptor, contentOf }: ZeroFilled): Pick<PictureFormat, 'packetCount' | 'write'> {
   const countOf = (bytes: number, content: Uint8Array): number =>
     Math.ceil(Math.max(bytes / PICTURE_PAYLOAD_BYTES, content.length / (PICTURE_PAYLOAD_BYTES - descriptorBytes)));

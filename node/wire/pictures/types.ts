@@ -1,37 +1,37 @@
-// Video for WebRTC without an encoder: a still picture, filled up to any size, in the RTP payloads of each codec. Writing
-// has no state, so a packet that is asked for again is written again and need not be kept. Reading looks at the payload's
-// first bytes only, and takes anybody's.
+// Types for generating WebRTC video without an encoder: a still image, padded to any size, in each codec's RTP payload
+// format. Writing is stateless, so a packet can be regenerated for retransmission instead of being stored. Reading
+// inspects only the first bytes of a payload, and works for any sender.
 
 export type VideoCodec = 'VP8' | 'VP9' | 'H264' | 'AV1';
-/** Pictures are 16 to 9. */
+/** The aspect ratio is 16:9. */
 export type PictureHeight = 180 | 360 | 720 | 1080;
 
-/** With RTP's header, extensions, a retransmission's number, SRTP and TURN still below 1,280 bytes on the wire. */
+/** Stays below 1,280 bytes on the wire with the RTP header, extensions, an RTX sequence number, SRTP and TURN. */
 export const PICTURE_PAYLOAD_BYTES = 1_130;
 
 export interface Picture {
   readonly height: PictureHeight;
-  /** Wanted of all its payloads together; it gets more where the codec needs more. */
+  /** Target size of all its payloads. The result is larger if the codec needs more. */
   readonly bytes: number;
-  /** Counts the pictures of its stream; formats take it modulo what they have room for. */
+  /** Frame counter of the stream. Each format truncates it to its field width. */
   readonly number: number;
-  /** 0: a key frame. */
+  /** Frames since the last keyframe, or 0 for a keyframe. */
   readonly sinceKey: number;
-  /** Three temporal layers (L1T3): by `sinceKey` modulo 4 a picture is of layer 0, 2, 1, 2. Else all are of layer 0. */
+  /** Uses three temporal layers (L1T3), in the order 0, 2, 1, 2 by `sinceKey` modulo 4. Otherwise all frames are in layer 0. */
   readonly isLayered: boolean;
-  /** Counts the pictures of layer 0 (TL0PICIDX). */
+  /** Counter of layer 0 frames (TL0PICIDX). */
   readonly baseNumber: number;
 }
 
 export interface PictureFormat {
-  /** Format parameters that an offer names (a=fmtp). */
+  /** Format parameters for an offer (a=fmtp). */
   readonly fmtp?: string;
   packetCount(picture: Picture): number;
-  /** Writes the payload of packet `index` at `at`, over whatever is there, and returns its end. */
+  /** Writes the payload of packet `index` at offset `at`, and returns the end offset. */
   write(picture: Picture, index: number, into: Uint8Array, at: number): number;
   /**
-   * Of the payload in bytes[start, end): -1 unless a key frame begins with it; else the height of its picture (of the
-   * highest spatial layer), or 0 where it does not say. Never throws.
+   * Inspects the payload in bytes[start, end). Returns -1 unless it starts a keyframe, and otherwise the frame's height
+   * (of the highest spatial layer), or 0 if that is unspecified. Never throws.
    */
   keyHeight(bytes: Uint8Array, start: number, end: number): number;
 }

@@ -1,10 +1,10 @@
-// The still picture as VP8 (RFC 6386) in the payloads of RFC 7741, with picture id, TL0PICIDX and temporal layer.
+// Packetizes the still image as VP8 (RFC 6386, RFC 7741), with picture ID, TL0PICIDX and temporal layer.
 
 import { VP8_REPEAT } from './grey-frames.ts';
 import { byHeight, macroblockCount, sinceBase, temporalLayer, widthOf, writePictureId, zeroFilled } from './still.ts';
 import type { PictureFormat, PictureHeight } from './types.ts';
 
-// The descriptor's first byte, its second, and the one with the layer.
+// Flags of the descriptor's first byte, its extension byte and its layer byte.
 const EXTENDED = 0x80;
 const DISCARDABLE = 0x20;
 const START = 0x10;
@@ -20,8 +20,8 @@ const SHOWN = 0x10;
 const START_CODE = 0x9d012a;
 
 /**
- * Zeros take the first branch of every choice: each block is the mean of its neighbours, with nothing added, which is
- * grey. There must be enough of them: a macroblock uses up less than five bits for its modes and seven for its tokens.
+ * All-zero data takes the first branch of every decision, so each block is DC-predicted without residual, which is
+ * gray. There must be enough zeros: a macroblock consumes less than five bits for its modes and seven for its tokens.
  */
 function keyFrame(height: PictureHeight): Uint8Array {
   const modeBytes = 16 + Math.ceil((macroblockCount(height) * 5) / 8);

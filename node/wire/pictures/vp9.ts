@@ -1,12 +1,12 @@
-// The still picture as VP9 in the payloads of RFC 9628: one spatial layer in non-flexible mode, the scalability structure
-// with every key frame. Of others' streams it reads both modes and any number of layers.
+// Packetizes the still image as VP9 (RFC 9628): one spatial layer in non-flexible mode, with the scalability structure
+// on every keyframe. For received streams, both modes and any number of layers are supported.
 
 import { BitReader, BitWriter } from './bits.ts';
 import { VP9_KEY, VP9_REPEAT } from './grey-frames.ts';
 import { byHeight, temporalLayer, widthOf, writePictureId, zeroFilled } from './still.ts';
 import type { PictureFormat, PictureHeight } from './types.ts';
 
-// The descriptor's first byte, the one with the layers, and the first of the structure.
+// Flags of the descriptor's first byte, its layer byte and the first byte of the scalability structure.
 const HAS_ID = 0x80;
 const PREDICTED = 0x40;
 const HAS_LAYERS = 0x20;
@@ -23,7 +23,7 @@ const HAS_GROUP = 0x08;
 const SYNC_CODE = 0x498342;
 const RGB = 7;
 
-/** `group`: for each picture of the rhythm its layer, and how many pictures back the one is that it needs. */
+/** `group` gives each frame of the pattern its layer and the distance to its reference frame. */
 function keyContent(height: PictureHeight, group: readonly { layer: number; back: number }[]): Uint8Array {
   const structure = new BitWriter().bits(HAS_SIZES | HAS_GROUP, 8);
   structure.bits(widthOf(height), 16).bits(height, 16).bits(group.length, 8);
@@ -42,7 +42,7 @@ const LAYERED_KEY = byHeight((height) =>
   ]),
 );
 
-/** Reads the scalability structure; the height of its last layer, or 0. */
+/** Reads the scalability structure. Returns the height of its last layer, or 0. */
 function structureHeight(reader: BitReader): number {
   const first = reader.bits(8);
   let height = 0;
@@ -54,7 +54,7 @@ function structureHeight(reader: BitReader): number {
   return height;
 }
 
-/** By the uncompressed header (VP9, 6.2). Some senders never say "predicted", so the descriptor is not enough. */
+/** Reads the uncompressed header (VP9, 6.2). The descriptor is not enough, because some senders never set its P bit. */
 function frameHeight(reader: BitReader): number {
   reader.skip(2);
   const profile = reader.bits(1) + 2 * reader.bits(1);

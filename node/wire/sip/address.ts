@@ -1,14 +1,13 @@
-// name-addr and addr-spec (RFC 3261, 20.10 and 25.1): what From, To, Contact, Route and Refer-To hold, a display name,
-// a URI, parameters. The URI stays text (uri.ts reads it), and is only looked at as far as is needed to tell where it
-// ends.
+// Parses and formats name-addr and addr-spec (RFC 3261, 20.10 and 25.1): the display name, URI and parameters of From,
+// To, Contact, Route and Refer-To. The URI is only delimited here; uri.ts parses it.
 
 import { formatParameters, type Parameters, parametersFrom, quoted, quotedEnd, skipSpace, tokenEnd, trimmed, unquoted } from './text.ts';
 
 export interface Address {
-  /** What it says: without quotes and escapes. Empty when there is none. */
+  /** Without quotes and escapes. Empty if there is none. */
   readonly displayName: string;
   readonly uri: string;
-  /** Of the header field (tag, expires, q ...), not of the URI. */
+  /** Parameters of the header field (tag, expires, q), not of the URI. */
   readonly parameters: Parameters;
 }
 
@@ -17,7 +16,8 @@ const SEMICOLON = 0x3b;
 const LESS = 0x3c;
 
 /**
- * Index of the `<`; the text's length when there is none; -1 when a quoted name is open or has no address behind it.
+ * Returns the index of the `<`, or the text's length if there is none. Returns -1 if a quoted name is unterminated or
+ * has no address after it.
  */
 function openingIndex(text: string): number {
   if (text.charCodeAt(0) !== QUOTE) {
@@ -30,8 +30,8 @@ function openingIndex(text: string): number {
 }
 
 /**
- * Where the parameters of an address start: the index of their semicolon, or the text's length when it has none. -1
- * when the address does not end as it should: an open quote or bracket, or something else behind it.
+ * Returns the index of the semicolon that starts the parameters, or the text's length if there are none. Returns -1 for
+ * an unclosed quote or bracket, or for trailing text.
  */
 export function addressEnd(text: string): number {
   const less = openingIndex(text);
@@ -47,9 +47,9 @@ export function addressEnd(text: string): number {
 }
 
 /**
- * Reads one address, e.g. a From or one value of a Contact list. Null when it is malformed: also for spaces within the
- * URI, for an unquoted display name that is no run of tokens, and for a bare URI with a comma or question mark, which
- * would need angle brackets (RFC 3261, 20).
+ * Parses one address, such as a From or one value of a Contact list. Returns null if it is malformed, which includes
+ * spaces in the URI, an unquoted display name that is not a sequence of tokens, and a bare URI with a comma or question
+ * mark (RFC 3261, 20).
  */
 export function parseAddress(text: string): Address | null {
   const less = openingIndex(text);
@@ -66,13 +66,10 @@ export function parseAddress(text: string): Address | null {
   return { displayName: unquoted(name), uri, parameters };
 }
 
-/** A scheme, a colon, and something behind it without spaces, controls, quotes and angle brackets. */
+/** A scheme, a colon, and text without spaces, control characters, quotes or angle brackets. */
 const isUri = (text: string): boolean => /^[a-z][a-z0-9+.-]*:[^\0- "<>\x7f]+$/i.test(text);
 
-/**
- * `*(token LWS)`, and beyond the grammar what is not ASCII: telephones send such names unquoted, and nothing is
- * ambiguous.
- */
+/** Matches `*(token LWS)`. Non-ASCII characters are also accepted, because phones send such names unquoted and they are unambiguous. */
 function isTokens(text: string): boolean {
   for (let at = 0; at < text.length; ) {
     const code = text.charCodeAt(at);

@@ -1,6 +1,6 @@
-// The text of digest authentication (RFC 3261, 25.1; RFC 7616, 3.3 to 3.5): challenges, credentials and
-// Authentication-Info, read and written. What is quoted stays as it stands between the quotes, escapes included: that
-// is what both sides hash (RFC 7616, 3.1, `unq`) and what is sent back.
+// Parses and formats the headers of digest authentication (RFC 3261, 25.1; RFC 7616, 3.3 to 3.5): challenges,
+// credentials and Authentication-Info. Quoted values keep their escapes, because that is the form that both sides hash
+// (RFC 7616, 3.1, `unq`) and that is echoed back.
 
 import { assert } from '../../base/assert.ts';
 import { quotedEnd, skipSpace, tokenEnd } from './text.ts';
@@ -18,15 +18,15 @@ export const digestAlgorithms: readonly DigestAlgorithm[] = [
   'MD5-sess',
 ];
 
-/** One WWW-Authenticate or Proxy-Authenticate that can be answered. */
+/** A supported WWW-Authenticate or Proxy-Authenticate challenge. */
 export interface DigestChallenge {
   readonly realm: string;
   readonly nonce: string;
   readonly opaque: string | null;
   readonly algorithm: DigestAlgorithm;
-  /** What may be used of what is offered; empty when nothing is offered, as in RFC 2069. */
+  /** The supported values among those offered. Empty if none is offered, as in RFC 2069. */
   readonly qop: readonly DigestQop[];
-  /** The nonce was too old and the credentials are right: try again with the new one. */
+  /** The credentials were correct but the nonce had expired, so the request should be retried with the new one. */
   readonly isStale: boolean;
 }
 
@@ -40,13 +40,13 @@ export interface DigestCredentials {
   readonly response: string;
   readonly algorithm: DigestAlgorithm;
   readonly opaque: string | null;
-  /** Null for RFC 2069; then `nc` is 0. */
+  /** Null for RFC 2069, in which case `nc` is 0. */
   readonly qop: DigestQop | null;
   readonly nc: number;
   readonly cnonce: string;
 }
 
-/** Authentication-Info of a response (RFC 7616, 3.5); null where absent. */
+/** Authentication-Info of a response (RFC 7616, 3.5). Absent fields are null. */
 export interface AuthenticationInfo {
   readonly nextNonce: string | null;
   readonly responseAuth: string | null;
@@ -57,15 +57,15 @@ const QUOTE = 0x22;
 const COMMA = 0x2c;
 
 /**
- * `name=value, name="value"` from `at` on: names in lower case, values without quotes; the first of a name counts. Null
- * when malformed.
+ * Parses `name=value, name="value"` starting at `from`. Names are lower-cased, quotes are removed, and the first of
+ * duplicate names wins. Returns null if the text is malformed.
  */
 function authParameters(text: string, from: number): ReadonlyMap<string, string> | null {
   const parameters = new Map<string, string>();
   let at = from;
   for (;;) {
     at = skipSpace(text, at);
-    // RFC 9110, 5.6.1: empty elements of a list are passed over.
+    // Empty list elements are skipped (RFC 9110, 5.6.1).
     while (text.charCodeAt(at) === COMMA) at = skipSpace(text, at + 1);
     if (at >= text.length) return parameters;
     const nameTo = tokenEnd(text, at);
@@ -82,7 +82,7 @@ function authParameters(text: string, from: number): ReadonlyMap<string, string>
   }
 }
 
-/** The parameters behind the scheme `Digest`; null for another scheme and for malformed text. */
+/** Returns the parameters after the `Digest` scheme, or null for another scheme or malformed text. */
 function digestParameters(text: string): ReadonlyMap<string, string> | null {
   const schemeTo = tokenEnd(text, 0);
   if (text.slice(0, schemeTo).toLowerCase() !== 'digest' || skipSpace(text, schemeTo) === schemeTo) return null;
@@ -93,8 +93,8 @@ const lowerAlgorithms = new Map(digestAlgorithms.map((algorithm) => [algorithm.t
 const algorithmOf = (name = 'MD5'): DigestAlgorithm | undefined => lowerAlgorithms.get(name.toLowerCase());
 
 /**
- * Null when it cannot be answered: another scheme, an unknown algorithm, only unknown qop, no realm or nonce, or
- * malformed.
+ * Returns null for an unusable challenge: another scheme, an unknown algorithm, only unknown qop values, no realm or
+ * nonce, or malformed text.
  */
 export function parseChallenge(text: string): DigestChallenge | null {
   const parameters = digestParameters(text);
@@ -112,7 +112,7 @@ export function parseChallenge(text: string): DigestChallenge | null {
   return { realm, nonce, opaque: parameters.get('opaque') ?? null, algorithm, qop, isStale };
 }
 
-/** Null for another scheme (RFC 4475, 3.3.7: then as if there were none) and for malformed text. */
+/** Returns null for malformed text, and for another scheme, which counts as no credentials (RFC 4475, 3.3.7). */
 export function parseCredentials(text: string): DigestCredentials | null {
   const parameters = digestParameters(text);
   if (parameters === null) return null;
@@ -135,11 +135,11 @@ export function parseAuthenticationInfo(text: string): AuthenticationInfo | null
   return { nextNonce: parameters.get('nextnonce') ?? null, responseAuth: parameters.get('rspauth')?.toLowerCase() ?? null };
 }
 
-/** Text of our own for a quoted value. */
+/** Escapes text for use in a quoted value. */
 export const escapeQuoted = (text: string): string => text.replace(/["\\]/g, '\\$&');
 
 function inQuotes(text: string): string {
-  assert(quotedEnd(`"${text}"`, 0) === text.length + 2, 'quoted text has its quotes escaped');
+  assert(quotedEnd(`"${text}"`, 0) === text.length + 2, 'quotes in quoted text must be escaped');
   return `"${text}"`;
 }
 

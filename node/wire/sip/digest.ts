@@ -1,6 +1,6 @@
-// Digest authentication (RFC 3261, 22; RFC 7616, RFC 8760, and RFC 2069 where no qop is offered): the answers of a
-// client and the checks of a server. Nonces, client nonces and passwords come from the caller; whether a server's nonce
-// is fresh, and whether its count was seen before, is for the one that issued it. The texts are digest-text.ts.
+// Digest authentication for clients and servers (RFC 3261, 22; RFC 7616; RFC 8760; RFC 2069 if no qop is offered). The
+// caller supplies nonces, client nonces and passwords, and a server must check nonce freshness and replayed counts
+// itself. digest-text.ts handles the header syntax.
 
 import { createHash, timingSafeEqual } from 'node:crypto';
 import {
@@ -24,15 +24,15 @@ function hashed(algorithm: DigestAlgorithm, data: string | Uint8Array): string {
   return createHash(hashNames[baseOf(algorithm)]).update(data).digest('hex');
 }
 
-/** H(username:realm:password): what a server may store in place of the password, and what a client computes once. */
+/** Computes H(username:realm:password), which a server may store instead of the password and a client computes once. */
 export function passwordHash(algorithm: DigestAlgorithm, username: string, realm: string, password: string): string {
   return hashed(algorithm, `${username}:${realm}:${password}`);
 }
 
 type ResponseParts = Pick<DigestCredentials, 'algorithm' | 'nonce' | 'uri' | 'qop' | 'nc' | 'cnonce'> & {
-  /** `passwordHash`, and for -sess that with the session's first nonces. */
+  /** The `passwordHash`. For -sess algorithms, it is combined with the session's first nonces. */
   readonly key: string;
-  /** Empty for what the server proves with `rspauth`. */
+  /** Empty when computing the server's `rspauth`. */
   readonly method: string;
   readonly body: Uint8Array;
 };
@@ -49,12 +49,12 @@ function sessionKey(algorithm: DigestAlgorithm, key: string, nonce: string, cnon
   return algorithm.endsWith('-sess') ? hashed(algorithm, `${key}:${nonce}:${cnonce}`) : key;
 }
 
-/** The strongest challenge of a 401 or 407 that can be answered, the first of equals; null when there is none. */
+/** Returns the strongest supported challenge of a 401 or 407 (the first if several are equal), or null. */
 export function strongestChallenge(message: SipMessage, name: 'www-authenticate' | 'proxy-authenticate'): DigestChallenge | null {
   return strongestOf(message.headers.filter((header) => header.name === name).map(({ value }) => value));
 }
 
-/** The same of header values. */
+/** Like `strongestChallenge`, but for header values. */
 export function strongestOf(values: readonly string[]): DigestChallenge | null {
   let best: DigestChallenge | null = null;
   for (const value of values) {
@@ -70,19 +70,19 @@ export interface DigestClientInit {
   readonly challenge: DigestChallenge;
   readonly username: string;
   readonly password: string;
-  /** Random; one is enough for all requests with one challenge, as the count makes each differ. */
+  /** Must be random. One value is enough per challenge, because the nonce count makes each request unique. */
   readonly cnonce: string;
 }
 
-/** Answers one challenge for as many requests as its nonce lasts. */
+/** Answers one challenge for as many requests as its nonce remains valid. */
 export interface DigestClient {
-  /** Credentials for the next request; the count goes up. `uri` is its Request-URI. */
+  /** Returns the credentials for the next request and increments the nonce count. `uri` is the Request-URI. */
   readonly authorize: (method: string, uri: string, body?: Uint8Array) => DigestCredentials;
-  /** From Authentication-Info: the next request is to use this nonce. */
+  /** Switches to the nextnonce from Authentication-Info. */
   readonly renew: (nonce: string) => void;
   /**
-   * Whether `rspauth` proves that the server knows the password; it belongs to the given credentials' request. Null
-   * when it says nothing.
+   * Returns whether `rspauth` proves that the server knows the password, for the request with these credentials.
+   * Returns null if there is no `rspauth`.
    */
   readonly isProven: (info: AuthenticationInfo, credentials: DigestCredentials, responseBody?: Uint8Array) => boolean | null;
 }
@@ -99,7 +99,7 @@ export function createDigestClient({ challenge, username, password, cnonce }: Di
   return {
     authorize(method, uri, body = noBody) {
       nc = qop === null ? 0 : nc + 1;
-      // RFC 2069 knows no client nonce; the session key of -sess cannot do without.
+      // RFC 2069 has no client nonce, but the session key of a -sess algorithm requires one.
       const told = qop === null && !algorithm.endsWith('-sess') ? '' : cnonce;
       const response = digestResponse({ algorithm, key, nonce, uri, qop, nc, cnonce: told, method, body });
       return { username: name, realm, nonce, uri, response, algorithm, opaque, qop, nc, cnonce: told };
@@ -116,9 +116,9 @@ export function createDigestClient({ challenge, username, password, cnonce }: Di
 }
 
 /**
- * Whether the credentials fit the request: `key` is `passwordHash` for the algorithm, name and realm that they state.
- * The caller has compared realm, nonce, count and `uri` with its own. A -sess session is taken to have begun with the
- * nonce stated: its credentials fail after `nextnonce`.
+ * Verifies credentials against a request. `key` is the `passwordHash` for their algorithm, name and realm. The caller
+ * must check the realm, nonce, count and `uri`. A -sess session is assumed to have started with the stated nonce, so
+ * its credentials fail after `nextnonce`.
  */
 export function isAuthorized(credentials: DigestCredentials, key: string, method: string, body: Uint8Array = noBody): boolean {
   const { algorithm, nonce, cnonce, response } = credentials;
@@ -126,7 +126,7 @@ export function isAuthorized(credentials: DigestCredentials, key: string, method
   return response.length === expected.length && timingSafeEqual(Buffer.from(response), Buffer.from(expected));
 }
 
-/** Authentication-Info of a server that proves itself, and that may hand out the next nonce. */
+/** Builds a server's Authentication-Info, with `rspauth` and optionally the next nonce. */
 export function authenticationInfo(credentials: DigestCredentials, key: string, body: Uint8Array, nextNonce?: string): string {
   const { algorithm, nonce, cnonce, qop, nc } = credentials;
   const proof = digestResponse({ ...credentials, key: sessionKey(algorithm, key, nonce, cnonce), method: '', body });

@@ -1,24 +1,23 @@
-// The header fields of one message (RFC 3261, 7.3): where they stand in its head, and their text when somebody asks.
-// Most fields of most messages are never looked at, so reading a head notes three entries for each and cuts out
-// nothing. Which fields are legal, and which come once, is for head.ts.
+// The header fields of one message (RFC 3261, 7.3), stored as offsets into its head. Most fields are never read, so
+// parsing records three entries per field and extracts values only on demand. head.ts validates the fields.
 
 import { trimmed } from './text.ts';
 
 export interface SipHeader {
   /** Lower case, long form: 'via', 'call-id', 'content-length'. */
   readonly name: string;
-  /** Unfolded and trimmed; a comma-separated list stays one value (`headerValues` splits). */
+  /** Unfolded and trimmed. A comma-separated list stays one value, which `headerValues` splits. */
   readonly value: string;
 }
 
-/** Entries of a field among the places: its canonical name, where its value starts and where it ends. */
+/** Entries per field in the span list: the canonical name, and the start and end of the value. */
 export const PLACE_ENTRIES = 3;
 
 export class HeaderFields {
   readonly count: number;
   readonly #text: string;
   readonly #places: readonly (string | number)[];
-  /** Some value goes over several lines. */
+  /** Whether any value spans several lines. */
   readonly #hasFolds: boolean;
   #list: readonly SipHeader[] | null = null;
 
@@ -38,23 +37,21 @@ export class HeaderFields {
     return valueIn(this.#text, this.#places[at + 1] as number, this.#places[at + 2] as number, this.#hasFolds);
   }
 
-  /** Index of the first field of this name at or after `from`; -1 when there is none. */
+  /** Returns the index of the first field with this name at or after `from`, or -1. */
   indexOf(name: string, from = 0): number {
     const places = this.#places;
     for (let index = from; index < this.count; index++) if (places[index * PLACE_ENTRIES] === name) return index;
     return -1;
   }
 
-  /** All of them, in their order of arrival. Made once. */
+  /** Returns all fields in their original order. The list is cached. */
   list(): readonly SipHeader[] {
     this.#list ??= Array.from({ length: this.count }, (_, index) => ({ name: this.nameAt(index), value: this.valueAt(index) }));
     return this.#list;
   }
 }
 
-/**
- * The value that stands at `text[from, to)`, which is trimmed. RFC 3261, 7.3.1: a fold is white space like any other.
- */
+/** Returns the value at `text[from, to)`, a range that is already trimmed. A line fold counts as whitespace (RFC 3261, 7.3.1). */
 export function valueIn(text: string, from: number, to: number, isFolded: boolean): string {
   const value = text.slice(from, to);
   if (!isFolded) return value;

@@ -1,27 +1,27 @@
-// SIP messages out of a stream (RFC 3261, 18.3): bytes come in any pieces, Content-Length says where a message ends. A
-// message that is faulty but has an end is told and passed over; where the next one starts is unknown after a length
-// that is missing or wrong, after garbage and after too much, and then the stream is dead: answer if there is something
-// to answer, and close it. Memory is bounded by `bytesMax`, and an idle stream holds none.
+// Splits a byte stream into SIP messages by Content-Length (RFC 3261, 18.3). An invalid message with a known end is
+// reported and skipped. A missing or invalid length, garbage or an oversized message is fatal, because the next message
+// cannot be located; the caller should then respond if possible and close the connection. Memory is limited by
+// `bytesMax`, and an idle stream uses none.
 
 import { HEAD_BYTES_MAX, type Head, noteProblem, readHead } from './head.ts';
 import type { SipMessage, SipParseFailure } from './message.ts';
 import { asBuffer, finishMessage, HEAD_END } from './parse.ts';
 
 export interface SipFramerInit {
-  /** The body is valid during the call only. */
+  /** The body is valid only during the callback. */
   readonly onMessage: (message: SipMessage) => void;
-  /** `isDead`: no message will follow; the connection is to be closed. */
+  /** `isFatal` means that no more messages follow and the connection must be closed. */
   readonly onFailure: (failure: SipParseFailure, isDead: boolean) => void;
-  /** Two line ends between messages: the peer wants one back (RFC 5626, 4.4.1). */
+  /** A double CRLF between messages is a keep-alive, to which the peer expects one CRLF (RFC 5626, 4.4.1). */
   readonly onPing?: () => void;
-  /** Largest message, head and body. What a peer can make this process keep. */
+  /** Maximum message size, including head and body. It limits the memory that a peer can occupy. */
   readonly bytesMax?: number;
 }
 
 export interface SipFramer {
-  /** After the stream's death bytes are dropped. They may be overwritten after the call. */
+  /** Bytes are discarded after a fatal failure. They may be overwritten after the call. */
   readonly push: (bytes: Uint8Array) => void;
-  /** Bytes of a message that is not complete yet: when the peer closes now, so many were cut off. */
+  /** Bytes of the incomplete message received so far. */
   readonly pendingBytes: () => number;
 }
 
@@ -33,7 +33,8 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
   const headBytesMax = Math.min(HEAD_BYTES_MAX, bytesMax);
   const pending = createPending();
   /**
-   * Of the unfinished message: how far its head's end was looked for; then its head, and the lengths of head and all.
+   * State of the incomplete message: the bytes searched for the end of its head, and then the head, the head's length
+   * and the total length.
    */
   let searchedBytes = 0;
   let unfinished: Head | null = null;
@@ -53,13 +54,13 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
     return at;
   }
 
-  /** A head without an end: what came so far cannot be answered. */
+  /** The head is too long and incomplete, so no response can be sent. */
   function dieOfSize(): void {
     isDead = true;
-    onFailure({ kind: 'too-large', detail: `head of more than ${headBytesMax} bytes`, answer: null, partial: null }, true);
+    onFailure({ kind: 'too-large', detail: `the headers exceed ${headBytesMax} bytes`, answer: null, partial: null }, true);
   }
 
-  /** Reads the head at `at`; null while it is incomplete, and when nothing can follow it. */
+  /** Reads the head at `at`. Returns null while it is incomplete, and after a fatal failure. */
   function takeHead(chunk: Buffer, at: number): Head | null {
     const found = chunk.indexOf(HEAD_END, at + searchedBytes);
     searchedBytes = Math.max(chunk.length - at - HEAD_END.length + 1, 0);
@@ -69,7 +70,7 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
     const head = readHead(chunk.toString('utf8', at, found));
     headBytes = found + HEAD_END.length - at;
     messageBytes = headBytes + (head.contentLength ?? 0);
-    if (head.contentLength === -1) noteProblem(head, 'content-length', 'missing on a stream');
+    if (head.contentLength === -1) noteProblem(head, 'content-length', 'required on a stream transport, but missing');
     else if (messageBytes > bytesMax) noteProblem(head, 'too-large', `more than ${bytesMax} bytes`, 413);
     isDead = head.contentLength === null || head.contentLength < 0 || messageBytes > bytesMax || head.problem?.kind === 'garbage';
     if (!isDead) return head;
@@ -83,7 +84,7 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
     else onFailure(result.failure, isDead);
   }
 
-  /** Tells every complete message; returns where the unfinished one starts. */
+  /** Delivers every complete message, and returns the offset of the incomplete one. */
   function take(chunk: Buffer): number {
     let at = 0;
     while (!isDead) {
@@ -110,7 +111,7 @@ export function createSipFramer({ onMessage, onFailure, onPing, bytesMax = 256 *
   return { push, pendingBytes: pending.length };
 }
 
-/** Bytes that wait for more. Capacity doubles, so that a message in single bytes costs no more than its length. */
+/** A buffer for incomplete input. Its capacity doubles, so that a message received byte by byte still takes linear time. */
 function createPending(): { length: () => number; append: (bytes: Uint8Array) => Buffer; keep: (rest: Buffer) => void } {
   let store = nothing;
   let length = 0;
@@ -126,7 +127,7 @@ function createPending(): { length: () => number; append: (bytes: Uint8Array) =>
     return store.subarray(0, length);
   }
 
-  /** `rest` may be the end of what `append` returned. */
+  /** `rest` may be a suffix of the buffer that `append` returned. */
   function keep(rest: Buffer): void {
     if (rest.length === 0) store = nothing;
     else if (length === 0) store = Buffer.from(rest);

@@ -1,18 +1,17 @@
-// The head of a SIP message, from its text to a start line and a list of headers (RFC 3261, section 7). It decides what
-// is a message's head and what is wrong with it, notes the fields that each message needs, and reads on after the first
-// fault, so that a faulty request can still be answered. What the fields hold, and the body, is for parse.ts and
-// framing.ts.
+// Parses the head of a SIP message into a start line and header fields (RFC 3261, section 7), and extracts the
+// mandatory fields. It continues after the first error, so that an invalid request can still get a response. parse.ts
+// and framing.ts handle the field values and the body.
 
 import { HeaderFields, PLACE_ENTRIES, valueIn } from './fields.ts';
 import type { SipParseFailure } from './message.ts';
 import { nameAt } from './names.ts';
 import { isSpace, isToken, numberOf, readNumber } from './text.ts';
 
-/** Larger heads are refused: a head is kept as one string, and a stream could send one for ever. */
+/** Larger heads are rejected, because a head is kept as one string and a stream could send an endless one. */
 export const HEAD_BYTES_MAX = 64 * 1024;
-/** More headers are refused: look-ups walk the list. */
+/** More headers are rejected, because lookups are linear. */
 export const HEADERS_MAX = 256;
-/** Larger bodies are nobody's; keeps the number exact. */
+/** Far above any real body, and keeps the number exact. */
 const CONTENT_LENGTH_MAX = 2 ** 31 - 1;
 
 export type Problem = Pick<SipParseFailure, 'kind' | 'detail' | 'answer'>;
@@ -25,29 +24,29 @@ export interface Head {
   status: number;
   reason: string;
   fields: HeaderFields;
-  /** First values; null when absent. */
+  /** The first value of each mandatory field, or null if absent. */
   via: string | null;
   from: string | null;
   to: string | null;
   callId: string | null;
   cseq: string | null;
-  /** -1 when absent; null when it cannot be trusted: no number, or two of them. */
+  /** -1 if absent, and null if it is not a number or appears twice. */
   contentLength: number | null;
-  /** The first fault. */
+  /** The first error. */
   problem: Problem | null;
 }
 
-/** The answer a server owes for a fault; a response is never answered. */
+/** Records an error with the status that a server should send. A response never gets one. */
 export function noteProblem(head: Head, kind: Problem['kind'], detail: string, answer: Problem['answer'] = 400): void {
   head.problem ??= { kind, detail, answer: head.status === 0 ? answer : null };
 }
 
-/** For details: hostile text is cut, as reports keep it. */
+/** Truncates untrusted text for error details, which reports retain. */
 export const excerpt = (text: string): string => JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}...` : text);
 
 const noFields = new HeaderFields('', [], false);
 
-/** `text`: from the start line to before the empty line. Of garbage only the problem is told. */
+/** `text` runs from the start line to just before the empty line. For garbage, only the problem is set. */
 export function readHead(text: string): Head {
   const head: Head = {
     method: '',
@@ -73,13 +72,10 @@ export function readHead(text: string): Head {
 
 const isVersion2 = (text: string): boolean => text === 'SIP/2.0' || text.toUpperCase() === 'SIP/2.0';
 
-/**
- * Status-Line = SIP-Version SP Status-Code SP Reason-Phrase. The reason may be empty, and the space before it is not
- * missed then.
- */
+/** Status-Line = SIP-Version SP Status-Code SP Reason-Phrase. An empty reason may omit the preceding space. */
 function readStatusLine(head: Head, line: string): void {
   const status = line.charCodeAt(7) === 0x20 ? readNumber(line, 8, 11, 699) : -1;
-  // A response, whatever is wrong with it: it is never answered.
+  // Even an invalid status line marks a response, which never gets a response.
   head.status = status >= 100 ? status : 699;
   head.reason = line.slice(12);
   if (!line.startsWith('SIP/2.0') && !isVersion2(line.slice(0, 7))) {
@@ -102,10 +98,7 @@ function readRequestLine(head: Head, line: string): void {
   else noteProblem(head, 'version', excerpt(version), 505);
 }
 
-/**
- * Nothing a URI could not hold: spaces, controls, angle brackets, quotes. Its scheme's own grammar comes later
- * (uri.ts).
- */
+/** Rejects characters that no URI can contain: spaces, controls, angle brackets and quotes. uri.ts checks the scheme's grammar later. */
 function isUriText(uri: string): boolean {
   for (let at = 0; at < uri.length; at++) {
     const code = uri.charCodeAt(at);
@@ -114,16 +107,10 @@ function isUriText(uri: string): boolean {
   return uri !== '';
 }
 
-/**
- * A CR or LF alone ends no line (RFC 3261, 7) and is in no value: written again, it would make headers of somebody
- * else's.
- */
+/** A bare CR or LF neither ends a line (RFC 3261, 7) nor is allowed in a value, where echoing it would inject headers. */
 const hasBareLineEnd = (text: string): boolean => text.includes('\n') || text.includes('\r');
 
-/**
- * The fields of the head that is being read: cut to their number when it is through, so that each message's list is
- * made in one piece.
- */
+/** Scratch list for the head being read. It is copied at the end, so that each message's list takes one allocation. */
 const places: (string | number)[] = [];
 
 function readHeaders(head: Head, text: string, from: number): void {
@@ -133,7 +120,7 @@ function readHeaders(head: Head, text: string, from: number): void {
   while (at < text.length) {
     const lineFeed = text.indexOf('\n', at);
     let end = text.indexOf('\r', at);
-    // A line end that is none: it goes on to one that is, and `hasBareLineEnd` finds it there.
+    // After a bare CR or LF, the line continues to the next CRLF, and `hasBareLineEnd` rejects it.
     const isWhole = end < 0 ? lineFeed < 0 : lineFeed === end + 1;
     if (!isWhole) end = text.indexOf('\r\n', at);
     if (end < 0) end = text.length;
@@ -159,8 +146,8 @@ function readHeaders(head: Head, text: string, from: number): void {
 }
 
 /**
- * Notes the field `text[from, to)` at `places[used]`; false when it is none. `isWhole`: there is no bare CR or LF in
- * its first line.
+ * Records the field `text[from, to)` at `spans[used]`. Returns false if it is invalid. `isWhole` means that its first
+ * line has no bare CR or LF.
  */
 function readHeader(head: Head, text: string, from: number, to: number, used: number, isFolded: boolean, isWhole: boolean): boolean {
   const colon = text.indexOf(':', from);
@@ -178,7 +165,7 @@ function readHeader(head: Head, text: string, from: number, to: number, used: nu
   if (isFolded || !isWhole) {
     const value = valueIn(text, valueFrom, valueTo, isFolded);
     if (hasBareLineEnd(value)) {
-      noteProblem(head, 'header', `line end in ${name}: ${excerpt(value)}`);
+      noteProblem(head, 'header', `line break in ${name}: ${excerpt(value)}`);
       return false;
     }
   }
@@ -189,7 +176,7 @@ function readHeader(head: Head, text: string, from: number, to: number, used: nu
   return true;
 }
 
-/** What each message needs, and what may come only once. The fields before this one are in `places[0, used)`. */
+/** Records mandatory fields and detects duplicates of single-valued ones. The earlier fields are in `spans[0, used)`. */
 function noteField(head: Head, name: string, text: string, from: number, to: number, used: number, isFolded: boolean): void {
   switch (name) {
     case 'via':

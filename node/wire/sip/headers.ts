@@ -1,18 +1,18 @@
-// Structured header values, read when somebody asks (RFC 3261, section 20; RFC 3262, 4028): lists, contacts,
-// timers, reliability. Absent is `undefined`; malformed is null, and what to do about that is the caller's to
-// decide. Addresses and URIs have files of their own, and so do routes (route.ts) and authentication (digest.ts).
+// Parses structured header values on demand (RFC 3261, section 20; RFC 3262; RFC 4028): lists, contacts, timers and
+// reliability. An absent header yields `undefined` and a malformed one null. Addresses, URIs, routes (route.ts) and
+// authentication (digest.ts) have separate files.
 
 import { type Address, parseAddress } from './address.ts';
 import { headerOf, type SipMessage } from './message.ts';
 import { numberOf, type Parameters, parametersFrom, splitList, tokenEnd, trimmed } from './text.ts';
 
-/** Seconds in Expires, Min-SE ... are 32-bit (RFC 3261, 20.19). */
+/** Seconds in Expires, Min-SE and similar headers are 32-bit (RFC 3261, 20.19). */
 const SECONDS_MAX = 2 ** 32 - 1;
 const NUMBER_MAX = 2 ** 32 - 1;
 
 /**
- * All values of a header that is a list, in order, from one field or many (RFC 3261, 7.3.1). Not for Date, Subject, and
- * the authentication headers, whose commas separate something else.
+ * Returns all values of a list header in order, from one field or several (RFC 3261, 7.3.1). Not for Date, Subject or
+ * the authentication headers, whose commas do not separate values.
  */
 export function headerValues(message: SipMessage, name: string): string[] {
   const values: string[] = [];
@@ -22,15 +22,13 @@ export function headerValues(message: SipMessage, name: string): string[] {
   return values;
 }
 
-/**
- * Values of Require, Supported, Unsupported, Proxy-Require: option tags in lower case. Of Allow: methods as written.
- */
+/** Returns the lower-case option tags of Require, Supported, Unsupported or Proxy-Require, or the methods of Allow as written. */
 export function tokenList(message: SipMessage, name: string): ReadonlySet<string> {
   const values = headerValues(message, name);
   return new Set(name === 'allow' ? values : values.map((value) => value.toLowerCase()));
 }
 
-/** The first value of a header as a number, e.g. Max-Forwards, Expires, RSeq. */
+/** Returns the first value of a header as a number, e.g. Max-Forwards, Expires or RSeq. */
 export function numberHeader(message: SipMessage, name: string, max = NUMBER_MAX): number | null | undefined {
   const value = headerOf(message, name);
   if (value === undefined) return undefined;
@@ -38,26 +36,20 @@ export function numberHeader(message: SipMessage, name: string, max = NUMBER_MAX
   return number < 0 ? null : number;
 }
 
-/** The address of From, To, Refer-To or another header with one address. */
+/** Returns the address of From, To, Refer-To or another single-address header. */
 export function addressHeader(message: SipMessage, name: string): Address | null | undefined {
   const value = headerOf(message, name);
   return value === undefined ? undefined : parseAddress(value);
 }
 
 export interface Contact extends Address {
-  /**
-   * Seconds; undefined when the parameter is absent or no number (RFC 3261, 10.3, then takes the Expires header or its
-   * own default).
-   */
+  /** Undefined if the parameter is absent or not a number. RFC 3261, 10.3 then uses the Expires header or a default. */
   readonly expiresSeconds: number | undefined;
-  /** 0 to 1; 1 when absent. */
+  /** From 0 to 1. Defaults to 1. */
   readonly q: number;
 }
 
-/**
- * `*` of a REGISTER that removes all bindings; null when a value is malformed, or `*` stands beside others. Empty when
- * there is none.
- */
+/** Returns the contacts, or `*` for a REGISTER that removes all bindings. Returns null if a value is malformed or `*` is not alone. */
 export function contactsOf(message: SipMessage): readonly Contact[] | '*' | null {
   const values = headerValues(message, 'contact');
   if (values.length === 1 && values[0] === '*') return '*';
@@ -76,7 +68,7 @@ export function contactsOf(message: SipMessage): readonly Contact[] | '*' | null
   return contacts;
 }
 
-/** RFC 3262, 7.2: which reliable provisional response is acknowledged. */
+/** Identifies the reliable provisional response being acknowledged (RFC 3262, 7.2). */
 export interface RAck {
   readonly rseq: number;
   readonly cseq: number;
@@ -121,12 +113,12 @@ export function parseSessionExpires(text: string): SessionExpires | null {
 export const formatSessionExpires = ({ seconds, refresher }: SessionExpires): string =>
   refresher === null ? `${seconds}` : `${seconds};refresher=${refresher}`;
 
-/** RFC 4028, 5: seconds; null when malformed. */
+/** Returns the seconds (RFC 4028, 5), or null if malformed. */
 export const parseMinSe = (text: string): number | null => parseSeconds(text)?.seconds ?? null;
 
 /**
- * RFC 3261, 20.33: the comment in parentheses is passed over. Seconds; `durationSeconds` is how long the callee will
- * then be there.
+ * Parses Retry-After (RFC 3261, 20.33), ignoring a comment in parentheses. `durationSeconds` is how long the callee
+ * will then be available.
  */
 export function parseRetryAfter(text: string): { readonly seconds: number; readonly durationSeconds: number | null } | null {
   const parsed = parseSeconds(text.replace(/\([^()]*\)/, '').trim());
@@ -135,7 +127,7 @@ export function parseRetryAfter(text: string): { readonly seconds: number; reado
   return { seconds: parsed.seconds, durationSeconds: duration < 0 ? null : duration };
 }
 
-/** `application/sdp; charset=utf-8` -> type in lower case and parameters; null when it is no media type. */
+/** Parses a value like `application/sdp; charset=utf-8` into a lower-case type and parameters. Returns null if it is not a media type. */
 export function parseMediaType(value: string): { readonly type: string; readonly parameters: Parameters } | null {
   const semicolon = value.indexOf(';');
   const end = semicolon < 0 ? value.length : semicolon;

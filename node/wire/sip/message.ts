@@ -1,7 +1,7 @@
-// What a SIP message is to this program (RFC 3261, section 7): a start line, headers in their order of arrival, a body.
-// Header names are canonical: lower case and long ('call-id' for `i:`), so that a look-up is a comparison. The fields
-// that every message is matched by (top Via, tags, Call-ID, CSeq) are read while parsing; everything else stays text
-// until somebody asks (headers.ts). Parsing is parse.ts, writing is write.ts.
+// Types of a SIP message (RFC 3261, section 7): a start line, headers in their original order, and a body. Header names
+// are canonical, in lower case and long form ('call-id' for `i:`). The fields used for matching (top Via, tags,
+// Call-ID, CSeq) are parsed eagerly, and all others on demand (headers.ts). parse.ts parses messages, and write.ts
+// writes them.
 
 import type { HeaderFields, SipHeader } from './fields.ts';
 
@@ -12,26 +12,26 @@ export interface Via {
   readonly transport: string;
   /** As sent, without brackets for IPv6. */
   readonly host: string;
-  /** Null when not given: the transport's default (5060, TLS 5061). */
+  /** Null if omitted, which means the transport's default (5060, or 5061 for TLS). */
   readonly port: number | null;
-  /** Empty when there is none (RFC 2543). */
+  /** Empty if there is none (RFC 2543). */
   readonly branch: string;
-  /** `rport` as in RFC 3581: undefined = not asked for, null = asked for without a value. */
+  /** `rport` (RFC 3581): undefined if absent, and null if present without a value. */
   readonly rport: number | null | undefined;
   readonly received: string | null;
-  /** The value as it came, for copying into a response; other values of the same field are not in it. */
+  /** The value as received, for copying into a response. It excludes any other values of the same field. */
   readonly text: string;
 }
 
 interface SipMessageBase {
-  /** The same as `headers`, for those that ask for few of them. */
+  /** Lazy access to `headers`, for code that needs only a few. */
   readonly fields: HeaderFields;
   readonly headers: readonly SipHeader[];
   readonly body: Uint8Array;
   readonly callId: string;
   readonly cseq: number;
   readonly cseqMethod: string;
-  /** Empty when there is no tag. */
+  /** Empty if there is no tag. */
   readonly fromTag: string;
   readonly toTag: string;
   readonly via: Via;
@@ -39,7 +39,7 @@ interface SipMessageBase {
 
 export interface SipRequest extends SipMessageBase {
   readonly kind: 'request';
-  /** Case matters (RFC 3261, 7.1). */
+  /** Case-sensitive (RFC 3261, 7.1). */
   readonly method: string;
   /** The Request-URI as written. */
   readonly uri: string;
@@ -55,8 +55,8 @@ export interface SipResponse extends SipMessageBase {
 export type SipMessage = SipRequest | SipResponse;
 
 /**
- * Why bytes are no message. Counted by kind; `answer` is the status that a server owes the sender, null when nobody
- * could be answered.
+ * Why bytes are not a valid message. Failures are counted by kind. `responseStatus` is the status that a server should
+ * send, or null if no response is possible.
  */
 export interface SipParseFailure {
   readonly kind:
@@ -74,7 +74,7 @@ export interface SipParseFailure {
     | 'too-large';
   readonly detail: string;
   readonly answer: 400 | 413 | 416 | 505 | null;
-  /** What could be read, so that the answer can be addressed; null when even that is missing. */
+  /** The parts that could be parsed, for addressing the response. Null if they are insufficient. */
   readonly partial: SipRequest | null;
 }
 
@@ -82,7 +82,7 @@ export type SipParseResult =
   | { readonly ok: true; readonly message: SipMessage }
   | { readonly ok: false; readonly failure: SipParseFailure };
 
-/** First value of a header, by canonical name; undefined when absent. */
+/** Returns the first value of a header by canonical name, or undefined. */
 export function headerOf(message: SipMessage, name: string): string | undefined {
   const { fields } = message;
   const index = fields.indexOf(name);

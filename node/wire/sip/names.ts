@@ -1,10 +1,10 @@
-// Header names: the forms they arrive in (any case, compact; RFC 3261, 7.3.1 and 7.3.3, and the compact forms that
-// extensions registered) and the one form that this program compares (lower case, long), with the spelling that goes on
-// the wire. Names that no table knows are legal headers too.
+// Maps header names between their received forms (any case, or compact; RFC 3261, 7.3.1 and 7.3.3, and extensions), the
+// canonical form used for comparison (lower case, long), and the spelling sent on the wire. Unknown names are valid
+// too.
 
 import { isToken } from './text.ts';
 
-/** As written on the wire, and the compact form where there is one. */
+/** The wire spelling, and the compact form if there is one. */
 const spellings: ReadonlyArray<readonly [name: string, compact?: string]> = [
   ['Via', 'v'],
   ['From', 'f'],
@@ -83,7 +83,7 @@ for (const [name, compact] of spellings) {
   if (compact !== undefined) canonicalNames.set(compact, canonical).set(compact.toUpperCase(), canonical);
 }
 
-/** 'v', 'VIA', 'Via' -> 'via'. Null for what cannot be a header name. */
+/** Maps 'v', 'VIA' and 'Via' to 'via'. Returns null for an invalid header name. */
 function canonicalName(written: string): string | null {
   const known = canonicalNames.get(written);
   if (known !== undefined) return known;
@@ -92,8 +92,8 @@ function canonicalName(written: string): string | null {
 }
 
 /**
- * The usual spellings by length, first and last character, so that a name is known without being cut out. Where two
- * share a place the first stays.
+ * A hash table of common spellings by length and first and last character, so that a name is recognized without
+ * slicing. On a collision, the first entry wins.
  */
 const usual: ({ readonly written: string; readonly canonical: string } | undefined)[] = Array.from({ length: 512 }, () => undefined);
 
@@ -112,5 +112,5 @@ export function nameAt(text: string, from: number, to: number): string | null {
   return canonicalName(text.slice(from, to));
 }
 
-/** 'call-id' -> 'Call-ID: '. Unknown names go out as they are. */
+/** Maps 'call-id' to 'Call-ID: '. Unknown names keep their spelling. */
 export const wirePrefix = (name: string): string => wireNames.get(name) ?? wireNames.get(name.toLowerCase()) ?? `${name}: `;

@@ -1,7 +1,7 @@
-// Bytes of a datagram to a SIP message (RFC 3261, sections 7, 18.3, 20). It never throws: what is no message comes back
-// as a failure with the answer that its sender is owed. Checked here is what every message is matched by; the rest of
-// the headers is text until somebody asks (headers.ts), and what a server cannot serve though it is well-formed is for
-// request-check.ts. For streams see framing.ts.
+// Parses a datagram into a SIP message (RFC 3261, sections 7, 18.3 and 20). It never throws: invalid input yields a
+// failure with the status that its sender should get. Only the fields used for matching are checked here; headers.ts
+// parses the others on demand, and request-check.ts rejects well-formed but unsupported requests. For streams, see
+// framing.ts.
 
 import { addressEnd } from './address.ts';
 import { excerpt, HEAD_BYTES_MAX, type Head, noteProblem, readHead } from './head.ts';
@@ -17,7 +17,7 @@ const CSEQ_MAX = 2 ** 32 - 1;
 export const HEAD_END = Buffer.from('\r\n\r\n');
 const noBody = new Uint8Array(0);
 
-/** The same bytes as a Buffer: its searches and decoders are native. */
+/** Returns a Buffer view of the same bytes, for its native search and decoding. */
 export const asBuffer = (bytes: Uint8Array): Buffer =>
   bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 
@@ -27,9 +27,9 @@ const failure = (kind: 'garbage' | 'too-large', detail: string): SipParseResult 
 });
 
 /**
- * Reads the datagram `bytes[from, to)`. The body ends after Content-Length bytes, without one at the end of the
- * datagram; what follows is ignored (RFC 3261, 18.3). `body` is a view of `bytes`: copy what outlives them. Line ends
- * before the start line are skipped (7.5); nothing but them, as keep-alives are, is 'garbage'.
+ * Parses the datagram `bytes[from, to)`. The body ends after Content-Length bytes, or else at the end of the datagram,
+ * and any remainder is ignored (RFC 3261, 18.3). `body` is a view of `bytes`, so copy it to retain it. Line breaks
+ * before the start line are skipped (7.5), and a datagram with nothing else, such as a keep-alive, is 'garbage'.
  */
 export function parseSip(bytes: Uint8Array, from = 0, to = bytes.length): SipParseResult {
   const buffer = asBuffer(bytes);
@@ -40,19 +40,19 @@ export function parseSip(bytes: Uint8Array, from = 0, to = bytes.length): SipPar
   const found = buffer.indexOf(HEAD_END, start);
   const hasEnd = found >= 0 && found + HEAD_END.length <= end;
   const headTo = hasEnd ? found : end;
-  if (headTo - start > HEAD_BYTES_MAX) return failure('too-large', `head of more than ${HEAD_BYTES_MAX} bytes`);
+  if (headTo - start > HEAD_BYTES_MAX) return failure('too-large', `the headers exceed ${HEAD_BYTES_MAX} bytes`);
   const head = readHead(buffer.toString('utf8', start, headTo));
   if (!hasEnd) noteProblem(head, 'header', 'no empty line after the headers');
   const bodyFrom = hasEnd ? headTo + HEAD_END.length : end;
   let bodyTo = end;
   if (head.contentLength !== null && head.contentLength >= 0) {
     bodyTo = bodyFrom + head.contentLength;
-    if (bodyTo > end) noteProblem(head, 'content-length', `${head.contentLength}, and ${end - bodyFrom} bytes are there`);
+    if (bodyTo > end) noteProblem(head, 'content-length', `${head.contentLength} declared, but only ${end - bodyFrom} bytes present`);
   }
   return finishMessage(head, bodyTo === bodyFrom ? noBody : buffer.subarray(bodyFrom, Math.min(bodyTo, end)));
 }
 
-/** Reads the fields that every message has, and makes the message or the failure. */
+/** Parses the mandatory fields and builds the message or the failure. */
 export function finishMessage(head: Head, body: Uint8Array): SipParseResult {
   if (head.problem?.kind === 'garbage') return { ok: false, failure: { ...head.problem, partial: null } };
   noteMissing(head);
@@ -75,8 +75,8 @@ function readVia(head: Head, value: string): Via | null {
 }
 
 /**
- * RFC 3261, 8.1.1. Max-Forwards is not asked for: RFC 2543 did not have to send it (RFC 4475, 3.4.1). An empty Call-ID
- * identifies nothing.
+ * Checks the mandatory fields (RFC 3261, 8.1.1). Max-Forwards is not required, because RFC 2543 did not require it (RFC
+ * 4475, 3.4.1). An empty Call-ID counts as missing.
  */
 function noteMissing(head: Head): void {
   if (head.via === null) noteProblem(head, 'missing-header', 'via');
@@ -86,7 +86,7 @@ function noteMissing(head: Head): void {
   if (head.cseq === null) noteProblem(head, 'missing-header', 'cseq');
 }
 
-/** CSeq = 1*DIGIT LWS Method; the number fits 32 bits (20.16), and the method is the request's (8.1.1.5). */
+/** CSeq = 1*DIGIT LWS Method. The number must fit in 32 bits (20.16), and the method must match the request's (8.1.1.5). */
 function readCSeq(head: Head, text: string, message: { cseq: number; cseqMethod: string }): void {
   const numberTo = tokenEnd(text, 0);
   const methodFrom = skipSpace(text, numberTo);
@@ -98,7 +98,7 @@ function readCSeq(head: Head, text: string, message: { cseq: number; cseqMethod:
     noteProblem(head, 'cseq', `CSeq ${excerpt(text)} in ${excerpt(head.method)}`);
 }
 
-/** The tag of a From or To; the address before it is only looked at as far as is needed to find its end. */
+/** Returns the tag of a From or To. The address is only scanned to find its end. */
 function tagOf(head: Head, name: string, value: string): string {
   let at = addressEnd(value);
   while (at >= 0 && at < value.length) {

@@ -1,5 +1,5 @@
-// Messages as the parser makes them (message.ts says what each part means). Classes, because `headers` is made when
-// somebody asks for it, and because one shape for all messages keeps whatever reads them fast.
+// The message classes that the parser creates; message.ts documents their fields. They are classes so that `headers`
+// can be lazy, and so that all messages share one object shape, which keeps their readers fast.
 
 import type { HeaderFields, SipHeader } from './fields.ts';
 import type { Head } from './head.ts';
@@ -7,7 +7,7 @@ import type { SipRequest, SipResponse, Via } from './message.ts';
 
 const noVia: Via = { transport: '', host: '', port: null, branch: '', rport: undefined, received: null, text: '' };
 
-/** Filled by the parser from the fields; nobody else writes. */
+/** Only the parser writes the mutable fields. */
 abstract class ParsedMessage {
   readonly fields: HeaderFields;
   readonly body: Uint8Array;

@@ -1,5 +1,5 @@
-// Reason phrases of status codes (RFC 3261, 21, and the extensions that registered more). They are for people: nothing
-// is decided by them, and a code without a phrase of its own gets its class's.
+// Reason phrases of SIP status codes (RFC 3261, 21, and extensions). They are only for display. A code without a phrase
+// gets that of its class.
 
 const phrases: Readonly<Record<number, string>> = {
   100: 'Trying',

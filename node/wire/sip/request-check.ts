@@ -1,7 +1,6 @@
-// What a server refuses though it is a SIP message (RFC 3261, 8.2.1 to 8.2.3, 16.3): one decision for our user agent
-// and for the embedded target, from the request and from what the server can do. It needs no state: loops, unknown
-// users, dialogs and authentication are for their own layers. The first problem in the order of 8.2 is the answer,
-// syntax before all.
+// Stateless checks for well-formed requests that a server must still reject (RFC 3261, 8.2.1 to 8.2.3, and 16.3),
+// shared by the user agent and the embedded target. Loops, unknown users, dialogs and authentication are checked in
+// other layers. Syntax is checked first, and then the first problem in the order of 8.2 determines the response.
 
 import { parseAddress } from './address.ts';
 import { contactsOf, headerValues, numberHeader, parseMediaType } from './headers.ts';
@@ -10,11 +9,11 @@ import { reasonPhrase } from './reasons.ts';
 import { parseUri } from './uri.ts';
 
 export interface ServerCapabilities {
-  /** A proxy does not look at bodies, methods and Require; a registrar wants a SIP address of record. */
+  /** A proxy ignores bodies, methods and Require. A registrar requires a SIP address of record. */
   readonly role: 'endpoint' | 'registrar' | 'proxy';
   /** As in Allow. */
   readonly methods: readonly string[];
-  /** Option tags in lower case: of Require, or a proxy's of Proxy-Require. */
+  /** Lower-case option tags supported in Require, or in Proxy-Require for a proxy. */
   readonly extensions: readonly string[];
   /** Media types of bodies in lower case, as in Accept. */
   readonly contentTypes: readonly string[];
@@ -22,14 +21,14 @@ export interface ServerCapabilities {
   readonly schemes: readonly string[];
 }
 
-/** The response to send; fits `ResponseParts`. */
+/** The response to send. Compatible with `ResponseParts`. */
 export interface RequestProblem {
   readonly status: 400 | 405 | 406 | 415 | 416 | 420 | 483 | 501;
   readonly reason: string;
   readonly headers: readonly SipHeader[];
 }
 
-/** Those that exist: 405 says that we know it, 501 that we do not (RFC 3261, 21.4.6 and 21.5.2). */
+/** A known but unsupported method gets 405, and an unknown one gets 501 (RFC 3261, 21.4.6 and 21.5.2). */
 const knownMethods: ReadonlySet<string> = new Set(
   'INVITE ACK BYE CANCEL OPTIONS REGISTER PRACK UPDATE INFO MESSAGE SUBSCRIBE NOTIFY REFER PUBLISH'.split(' '),
 );
@@ -41,10 +40,10 @@ const problem = (status: RequestProblem['status'], headers: readonly SipHeader[]
   headers,
 });
 
-/** RFC 3261, 21.4.1: the phrase says what is wrong. */
+/** The reason phrase names the problem (RFC 3261, 21.4.1). */
 const badRequest = (what: string): RequestProblem => ({ status: 400, reason: `Bad ${what}`, headers: [] });
 
-/** Null when nothing is wrong; always for ACK, which nobody answers. */
+/** Returns null for an acceptable request, and always for an ACK, which never gets a response. */
 export function requestProblem(request: SipRequest, capabilities: ServerCapabilities): RequestProblem | null {
   if (request.method === 'ACK') return null;
   if (capabilities.role === 'proxy') {
@@ -62,7 +61,7 @@ export function requestProblem(request: SipRequest, capabilities: ServerCapabili
 
 function syntaxProblem(request: SipRequest): RequestProblem | null {
   const uri = parseUri(request.uri);
-  // A Request-URI holds no headers (RFC 3261, 19.1.1, table 1): obeyed, they would let anybody write ours.
+  // A Request-URI must not contain headers (RFC 3261, 19.1.1, Table 1). Honoring them would allow header injection.
   if (uri === null || (uri.kind === 'sip' && uri.headers.length > 0)) return badRequest('Request-URI');
   for (const [name, shown] of addressed) {
     const value = headerOf(request, name);
@@ -84,7 +83,7 @@ function isAddress(value: string): boolean {
   return address !== null && parseUri(address.uri) !== null;
 }
 
-/** A Max-Forwards that is no number up to 255 counts as absent (RFC 4475, 3.1.2.4). */
+/** A Max-Forwards that is not a number up to 255 counts as absent (RFC 4475, 3.1.2.4). */
 const hopsProblem = (request: SipRequest): RequestProblem | null =>
   numberHeader(request, 'max-forwards', 255) === 0 ? problem(483) : null;
 
@@ -103,7 +102,7 @@ function schemeProblem(request: SipRequest, { schemes, role }: ServerCapabilitie
 
 const schemeOf = (uri: string): string => uri.slice(0, Math.max(uri.indexOf(':'), 0)).toLowerCase();
 
-/** RFC 3261, 8.2.2.3. A CANCEL's is ignored: it only undoes. */
+/** Checks the required extensions (RFC 3261, 8.2.2.3). They are ignored in a CANCEL. */
 function extensionProblem(
   request: SipRequest,
   name: 'require' | 'proxy-require',
@@ -114,7 +113,7 @@ function extensionProblem(
   return unsupported.length === 0 ? null : problem(420, [{ name: 'unsupported', value: unsupported.join(', ') }]);
 }
 
-/** RFC 3261, 8.2.3: a body that cannot be read and is not said to be optional. */
+/** Rejects an unsupported body unless it is marked as optional (RFC 3261, 8.2.3). */
 function contentProblem(request: SipRequest, { contentTypes }: ServerCapabilities): RequestProblem | null {
   if (request.body.length === 0) return null;
   if (/;[ \t]*handling[ \t]*=[ \t]*optional\b/i.test(headerOf(request, 'content-disposition') ?? '')) return null;
@@ -127,7 +126,7 @@ function contentProblem(request: SipRequest, { contentTypes }: ServerCapabilitie
   return contentTypes.includes(mediaType.type) ? null : problem(415, [{ name: 'accept', value: contentTypes.join(', ') }]);
 }
 
-/** RFC 3261, 21.4.7: an INVITE whose sender takes no session description can have no answer. */
+/** An INVITE whose sender does not accept SDP cannot be answered (RFC 3261, 21.4.7). */
 function acceptProblem(request: SipRequest, { contentTypes }: ServerCapabilities): RequestProblem | null {
   const isTold = request.method === 'INVITE' && headerOf(request, 'accept') !== undefined;
   if (!isTold || !contentTypes.includes('application/sdp')) return null;

@@ -1,5 +1,5 @@
-// Route sets (RFC 3261, 12.1, 12.2.1.1, 16.4): which Record-Route values a dialog keeps, and what request line and
-// Route headers a request gets from them when its next hop routes loosely (RFC 3261) or strictly (RFC 2543).
+// Route sets (RFC 3261, 12.1, 12.2.1.1 and 16.4): derives a dialog's route set from Record-Route, and a request's
+// Request-URI and Route headers for a loose (RFC 3261) or strict (RFC 2543) next hop.
 
 import { parseAddress } from './address.ts';
 import { headerValues } from './headers.ts';
@@ -7,15 +7,15 @@ import type { SipMessage } from './message.ts';
 import { formatUri, parseUri, type SipUri } from './uri.ts';
 
 /**
- * The dialog's route set from the message that makes it: a server takes Record-Route as it stands, a client in reverse
- * (12.1.1, 12.1.2).
+ * Returns the route set from the message that creates a dialog. A server uses Record-Route in order, and a client in
+ * reverse (12.1.1, 12.1.2).
  */
 export function routeSetOf(message: SipMessage, side: 'client' | 'server'): readonly string[] {
   const values = headerValues(message, 'record-route');
   return side === 'client' ? values.reverse() : values;
 }
 
-/** The sip or sips URI in a Route or Contact value; null for anything else. */
+/** Returns the sip or sips URI in a Route or Contact value, or null. */
 export function sipUriIn(value: string): SipUri | null {
   const address = parseAddress(value);
   const uri = address === null ? null : parseUri(address.uri);
@@ -24,22 +24,22 @@ export function sipUriIn(value: string): SipUri | null {
 
 export interface RoutedTarget {
   readonly requestUri: string;
-  /** Values of Route, top first. */
+  /** Route values, topmost first. */
   readonly routes: readonly string[];
-  /** Where the request is sent to. */
+  /** URI to which the request is sent. */
   readonly nextHop: string;
 }
 
 /**
- * What a request to `target` (a URI) gets from a route set, 12.2.1.1. A first route with `lr` stays a route; one
- * without becomes the request line, and the target goes to the end of the routes.
+ * Routes a request for the URI `target` through a route set (12.2.1.1). A first route with `lr` stays a route. One
+ * without becomes the Request-URI, and the target is appended to the routes.
  */
 export function routedTarget(target: string, routeSet: readonly string[]): RoutedTarget {
   const first = routeSet[0] === undefined ? null : sipUriIn(routeSet[0]);
   if (first === null) return { requestUri: target, routes: routeSet, nextHop: target };
   const hop = formatUri(first);
   if (first.parameters.has('lr')) return { requestUri: target, routes: routeSet, nextHop: hop };
-  // Table 1 of 19.1.1: neither headers nor `method` may stand in a Request-URI.
+  // A Request-URI may contain neither headers nor `method` (19.1.1, Table 1).
   const parameters = new Map(first.parameters);
   parameters.delete('method');
   return { requestUri: formatUri({ ...first, parameters, headers: [] }), routes: [...routeSet.slice(1), `<${target}>`], nextHop: hop };

@@ -1,13 +1,10 @@
-// How SIP text is made up (RFC 3261, section 25.1), for all other files of this folder: tokens, quoted strings,
-// parameters, numbers, comma-separated lists. Everything works on index ranges of one string and without regular
-// expressions, because each message passes here. Failure is -1 or null; what it means is the caller's to say.
+// Lexical helpers for SIP (RFC 3261, section 25.1): tokens, quoted strings, parameters, numbers and comma-separated
+// lists. They work on index ranges of one string and avoid regular expressions, because every message passes through
+// them. Failure is returned as -1 or null.
 
-/**
- * A value as written: a token, a host, or a quoted string with its quotes. Null: the parameter stands there without a
- * value.
- */
+/** A value as written: a token, a host, or a quoted string with its quotes. Null for a parameter without a value. */
 export type ParameterValue = string | null;
-/** Names in lower case (they compare so, RFC 3261, 7.3.1), in order. */
+/** Parameters in order, with lower-case names because they are case-insensitive (RFC 3261, 7.3.1). */
 export type Parameters = ReadonlyMap<string, ParameterValue>;
 
 const SPACE = 0x20;
@@ -20,7 +17,7 @@ const EQUALS = 0x3d;
 const LESS = 0x3c;
 const GREATER = 0x3e;
 
-/** 1 for each ASCII character in `text`. */
+/** Returns a lookup table with 1 for each ASCII character in `text`. */
 export function characterTable(text: string): Uint8Array {
   const table = new Uint8Array(128);
   for (let index = 0; index < text.length; index++) table[text.charCodeAt(index)] = 1;
@@ -30,13 +27,13 @@ export function characterTable(text: string): Uint8Array {
 export const PORT_MAX = 65_535;
 export const ALPHANUMERIC = '0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const tokenTable = characterTable(`${ALPHANUMERIC}-.!%*_+\`'~`);
-/** The underscore is in no host name (RFC 3261, 25.1), but in those that containers are given. */
+/** The underscore is not valid in a hostname (RFC 3261, 25.1), but container names use it. */
 const hostTable = characterTable(`${ALPHANUMERIC}-._`);
 const ip6Table = characterTable('0123456789abcdefABCDEF:.');
-/** What ends a parameter's unquoted value. Wider than a token: base64 with its `=` is met in tags. */
+/** Characters that end an unquoted parameter value. Values are more lenient than tokens, because tags may be base64 with `=`. */
 const valueEnd = characterTable('\0\t ";,<>\\');
 
-/** End of the run of `table`'s characters that starts at `at`. */
+/** Returns the end of the run of `table` characters that starts at `at`. */
 export function runEnd(text: string, at: number, table: Uint8Array): number {
   let end = at;
   while (end < text.length && table[text.charCodeAt(end)] === 1) end++;
@@ -56,7 +53,7 @@ export function skipSpace(text: string, at: number): number {
   }
 }
 
-/** `text[from, to)` without white space around it. */
+/** Returns `text[from, to)` without surrounding whitespace. */
 export function trimmed(text: string, from: number, to: number): string {
   let first = from;
   let end = to;
@@ -67,10 +64,7 @@ export function trimmed(text: string, from: number, to: number): string {
 
 export const isSpace = (code: number): boolean => code === SPACE || code === TAB;
 
-/**
- * The number that `text[from, to)` writes in decimal digits alone; -1 when it is none or larger than `max`. Leading
- * zeros are allowed.
- */
+/** Parses `text[from, to)` as decimal digits, allowing leading zeros. Returns -1 if it is not a number or exceeds `max`. */
 export function readNumber(text: string, from: number, to: number, max: number): number {
   if (from >= to) return -1;
   let value = 0;
@@ -83,10 +77,10 @@ export function readNumber(text: string, from: number, to: number, max: number):
   return value;
 }
 
-/** The whole text as a number; -1 when it is none or larger than `max`. */
+/** Parses the whole text like `readNumber`. */
 export const numberOf = (text: string, max: number): number => readNumber(text, 0, text.length, max);
 
-/** `at` is at an opening quote; the index after the closing one, -1 when there is none. */
+/** Returns the index after the quoted string that starts at `at`, or -1 if it is unterminated. */
 export function quotedEnd(text: string, at: number): number {
   for (let index = at + 1; index < text.length; index++) {
     const code = text.charCodeAt(index);
@@ -96,7 +90,7 @@ export function quotedEnd(text: string, at: number): number {
   return -1;
 }
 
-/** What a quoted string says; other text comes back as it is. */
+/** Returns the content of a quoted string. Other text is returned unchanged. */
 export function unquoted(text: string): string {
   if (text.length < 2 || text.charCodeAt(0) !== QUOTE) return text;
   const inner = text.slice(1, -1);
@@ -105,7 +99,7 @@ export function unquoted(text: string): string {
 
 export const quoted = (text: string): string => `"${text.replace(/["\\]/g, '\\$&')}"`;
 
-/** Index after the host at `at` (an IPv6 reference with its brackets), or -1 when none starts there. */
+/** Returns the index after the host at `at` (including the brackets of an IPv6 reference), or -1 if there is none. */
 export function hostEnd(text: string, at: number): number {
   if (text.charCodeAt(at) !== 0x5b) {
     const end = runEnd(text, at, hostTable);
@@ -118,19 +112,18 @@ export function hostEnd(text: string, at: number): number {
 /** `[::1]` -> `::1`. */
 export const unbracketed = (host: string): string => (host.charCodeAt(0) === 0x5b ? host.slice(1, -1) : host);
 
-/** For a URI or a Via: IPv6 literals get their brackets. */
+/** Adds brackets to an IPv6 literal, for a URI or a Via. */
 export const bracketed = (host: string): string => (host.includes(':') && host.charCodeAt(0) !== 0x5b ? `[${host}]` : host);
 
-/** Filled by `readParameter`, so that reading a parameter allocates nothing but its texts. */
+/** Filled by `readParameter`, so that reading a parameter allocates only its strings. */
 export interface ParameterSlot {
   name: string;
   value: ParameterValue;
 }
 
 /**
- * Reads one `;name` or `;name=value` into `slot`; `at` is at the semicolon. Returns the index of what follows it (a
- * semicolon, a comma or the end), or -1 when it is no parameter: no name, no value after `=`, an open quote, rubbish
- * behind.
+ * Reads the `;name` or `;name=value` at `at` into `slot`. Returns the index of the following semicolon, comma or end,
+ * or -1 for a missing name, a missing value after `=`, an unterminated quote or trailing text.
  */
 export function readParameter(text: string, at: number, slot: ParameterSlot): number {
   const nameFrom = skipSpace(text, at + 1);
@@ -160,8 +153,8 @@ function unquotedEnd(text: string, at: number): number {
 const noParameters: Parameters = new Map();
 
 /**
- * All parameters from `at` to the end of `text`, each name once (the first counts); null when they are malformed or
- * something else follows.
+ * Parses all parameters from `at` to the end of `text`. The first of duplicate names wins. Returns null if they are
+ * malformed or followed by other text.
  */
 export function parametersFrom(text: string, at: number): Parameters | null {
   let next = skipSpace(text, at);
@@ -183,10 +176,7 @@ export function formatParameters(parameters: Parameters): string {
   return text;
 }
 
-/**
- * The values of a comma-separated list, trimmed; commas in quotes and angle brackets separate nothing, empty values are
- * left out.
- */
+/** Splits a comma-separated list into trimmed, non-empty values. Commas inside quotes and angle brackets are not separators. */
 export function splitList(text: string): string[] {
   if (!text.includes(',')) return text === '' ? [] : [text];
   const values: string[] = [];
@@ -196,7 +186,7 @@ export function splitList(text: string): string[] {
     const code = at === text.length ? COMMA : text.charCodeAt(at);
     if (code === QUOTE && !isInBrackets) {
       const end = quotedEnd(text, at);
-      // An open quote takes the rest with it: whoever reads the value finds it malformed.
+      // An unterminated quote consumes the rest of the text, and the value's parser then rejects it.
       at = end < 0 ? text.length - 1 : end - 1;
     } else if (code === LESS) isInBrackets = true;
     else if (code === GREATER) isInBrackets = false;

@@ -1,9 +1,9 @@
-// Whether two URIs are the same (RFC 3261, 19.1.4).
+// Compares URIs for equivalence (RFC 3261, 19.1.4).
 
 import type { Parameters, ParameterValue } from './text.ts';
 import { type SipUri, type TelUri, type Uri, withoutNeedlessEscapes } from './uri.ts';
 
-/** Parameters that must be in both URIs or in none; others count only where both have them. */
+/** Parameters that must be in both URIs or in neither. Others are compared only if both have them. */
 const telling = ['transport', 'user', 'ttl', 'method', 'maddr'];
 
 const caseless = (text: string | null): string | null => (text === null ? null : withoutNeedlessEscapes(text).toLowerCase());
@@ -19,7 +19,7 @@ function isSameParameters(one: Parameters, other: Parameters): boolean {
   return true;
 }
 
-/** Headers in any order: the same names with the same values. */
+/** Headers match in any order. */
 function headerKey(uri: SipUri): string {
   const written = uri.headers.map(([name, value]) => `${caseless(name)}=${withoutNeedlessEscapes(value)}`);
   return written.sort().join('&');
@@ -37,15 +37,15 @@ function isSameSip(one: SipUri, other: SipUri): boolean {
   );
 }
 
-/** RFC 3966, 4: separators mean nothing, and all parameters count. */
+/** Visual separators are ignored, and all parameters are significant (RFC 3966, 4). */
 function telKey(uri: TelUri): string {
   const parameters = [...uri.parameters].map(([name, value]) => `${name}=${caseless(value)}`);
   return `${uri.number.replace(/[-.()]/g, '').toLowerCase()};${parameters.sort().join(';')}`;
 }
 
 /**
- * Equality of URIs. A port or a telling parameter that is given is not equal to one that is absent, even where it is
- * the default; the host is compared as text, never resolved.
+ * Returns whether two URIs are equivalent. An explicit port or significant parameter differs from an absent one, even
+ * if it has the default value. Hosts are compared as text, without resolving.
  */
 export function isSameUri(one: Uri, other: Uri): boolean {
   if (one.kind === 'sip') return other.kind === 'sip' && isSameSip(one, other);

@@ -1,6 +1,5 @@
-// URIs (RFC 3261, 19.1; RFC 3966): sip, sips and tel taken apart and put together, everything else kept as scheme and
-// text. Escapes stay as written, because `%3b` and `;` are different in a user part; comparison (19.1.4) knows which
-// escapes mean nothing. Names are resolved elsewhere.
+// Parses and formats sip, sips and tel URIs (RFC 3261, 19.1; RFC 3966). Other schemes are kept as text. Escapes are
+// preserved, because `%3b` and `;` differ in a user part; the comparison (19.1.4) normalizes the insignificant ones.
 
 import {
   ALPHANUMERIC,
@@ -19,15 +18,15 @@ import {
 export interface SipUri {
   readonly kind: 'sip';
   readonly scheme: 'sip' | 'sips';
-  /** As written, with its escapes (`unescaped` takes them away); null when there is none. */
+  /** As written, with its escapes (see `unescaped`). Null if there is none. */
   readonly user: string | null;
   readonly password: string | null;
   /** As written, without brackets. */
   readonly host: string;
   readonly port: number | null;
-  /** Names in lower case and without needless escapes (`%6C%72` is `lr`), values as written. */
+  /** Names are in lower case and without needless escapes (`%6C%72` is `lr`). Values are as written. */
   readonly parameters: Parameters;
-  /** What stands behind the question mark, as written. */
+  /** The headers after the question mark, as written. */
   readonly headers: ReadonlyArray<readonly [name: string, value: string]>;
 }
 
@@ -61,7 +60,7 @@ const telNumberTable = characterTable('+0123456789abcdefABCDEF*#-.()');
 const unreservedTable = characterTable(unreserved);
 const noParameters: Parameters = new Map();
 
-/** Reads a URI as it stands in a Request-URI or between angle brackets; null when it is malformed. */
+/** Parses a URI as it appears in a Request-URI or between angle brackets. Returns null if it is malformed. */
 export function parseUri(text: string): Uri | null {
   const colon = text.indexOf(':');
   const scheme = colon < 0 ? '' : text.slice(0, colon).toLowerCase();
@@ -71,7 +70,7 @@ export function parseUri(text: string): Uri | null {
   return { kind: 'other', scheme, rest: text.slice(colon + 1) };
 }
 
-/** True when `text` has only characters of the table, and each % is followed by two hexadecimal digits. */
+/** Whether `text` has only characters from the table, with two hexadecimal digits after each %. */
 function isWritten(text: string, table: Uint8Array): boolean {
   if (runEnd(text, 0, table) !== text.length) return false;
   return !text.includes('%') || !/%(?![0-9a-f]{2})/i.test(text);
@@ -106,7 +105,7 @@ function parseSipUri(text: string, from: number, scheme: 'sip' | 'sips'): SipUri
   return { kind: 'sip', scheme, user, password, host, port, parameters, headers };
 }
 
-/** `;name=value` from `from` to `to`, each name once. */
+/** Parses the `;name=value` list from `from` to `to`. Duplicate names are invalid. */
 function parseParameters(text: string, from: number, to: number): Parameters | null {
   if (from === to) return noParameters;
   if (text.charCodeAt(from) !== SEMICOLON) return null;
@@ -154,7 +153,7 @@ export function formatUri(uri: Uri): string {
   return `${uri.scheme}:${userInfo}${bracketed(uri.host)}${port}${formatParameters(uri.parameters)}${headers}`;
 }
 
-/** RFC 3261, 19.1.4: what could stand bare is the same without its escape; the rest keeps its escapes, in capitals. */
+/** Unescapes unreserved characters and upper-cases the remaining escapes (RFC 3261, 19.1.4). */
 export function withoutNeedlessEscapes(text: string): string {
   if (!text.includes('%')) return text;
   return text.replace(/%([0-9a-f]{2})/gi, (written, hex: string) => {
@@ -163,10 +162,7 @@ export function withoutNeedlessEscapes(text: string): string {
   });
 }
 
-/**
- * `%41` -> `A`, as UTF-8; null when the escapes are no UTF-8. `%00` gives U+0000: it is a character like others (RFC
- * 4475, 3.1.1.4).
- */
+/** Decodes escapes as UTF-8 (`%41` is `A`), or returns null if they are invalid. `%00` is an ordinary U+0000 (RFC 4475, 3.1.1.4). */
 export function unescaped(text: string): string | null {
   if (!text.includes('%')) return text;
   try {
@@ -176,7 +172,7 @@ export function unescaped(text: string): string | null {
   }
 }
 
-/** Free text as a user part: what may not stand there is escaped. */
+/** Escapes arbitrary text for use as a user part. */
 export function escapedUser(text: string): string {
   let escaped = '';
   for (const byte of Buffer.from(text)) {
@@ -186,14 +182,14 @@ export function escapedUser(text: string): string {
   return escaped;
 }
 
-/** As people print a number: blanks, brackets or slashes within it. Hyphens and dots alone may be those of a name. */
+/** Matches a formatted phone number, with spaces, parentheses or slashes. Hyphens and dots alone could belong to a name. */
 const PRINTED_NUMBER = /^(?=.*[\s\p{Cf}()/])(?=(?:\D*\d){3})[\s\p{Cf}]*\+?[\d\s\p{Cf}()/.\u2010-\u2013-]+$/u;
-/** `+49 (0)171`: the 0 is for those who call from within the country. */
+/** In `+49 (0)171`, the 0 is a trunk prefix that only domestic callers dial. */
 const TRUNK_ZERO = /^(\D*(?:\+|00)[^(]*)\(0\)/;
 
 /**
- * What somebody has in a list as a user part: the digits of a telephone number (RFC 3966, 5.1.1: what separates them
- * means nothing), else the text with escapes. Escapes that are there already stay.
+ * Converts a value from a data table to a user part. A phone number loses its visual separators (RFC 3966, 5.1.1), and
+ * other text is escaped. Existing escapes are kept.
  */
 export function listedUser(text: string): string {
   if (PRINTED_NUMBER.test(text)) return text.replace(TRUNK_ZERO, '$1').replace(/[^+\d]/g, '');

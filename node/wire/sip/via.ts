@@ -1,6 +1,5 @@
-// Via (RFC 3261, 20.42; RFC 3581): where a request came through and where its response goes back to. Read for every
-// message, because transactions are matched by it. What the transport has to do with it stays with the transport,
-// except for the address that a response is sent to.
+// Parses the Via header (RFC 3261, 20.42; RFC 3581), which records a request's path and where its response must go. It
+// is parsed for every message, because transactions are matched by it. This file also computes the response address.
 
 import type { SipResponse, Via } from './message.ts';
 import {
@@ -23,19 +22,16 @@ const COLON = 0x3a;
 const SEMICOLON = 0x3b;
 const COMMA = 0x2c;
 
-/** What a branch starts with when it is unique in space and time (RFC 3261, 8.1.1.7). */
+/** The magic cookie that starts a globally unique branch (RFC 3261, 8.1.1.7). */
 export const BRANCH_COOKIE = 'z9hG4bK';
 
-/**
- * True for a branch that names a transaction; false for RFC 2543's, and for the bare cookie, which names none (RFC
- * 4475, 3.2.1).
- */
+/** Whether a branch identifies a transaction. False for RFC 2543 branches and for the bare cookie (RFC 4475, 3.2.1). */
 export function isUniqueBranch(branch: string): boolean {
   if (branch.length <= BRANCH_COOKIE.length) return false;
   return branch.startsWith(BRANCH_COOKIE) || branch.slice(0, BRANCH_COOKIE.length).toLowerCase() === 'z9hg4bk';
 }
 
-/** Index of the transport's name; -1 when `SIP / 2.0 /` or its like does not stand there. */
+/** Returns the index of the transport name, or -1 if the value does not start with a prefix like `SIP / 2.0 /`. */
 function transportFrom(value: string): number {
   if (value.startsWith('SIP/2.0/')) return skipSpace(value, 8);
   let at = 0;
@@ -48,10 +44,7 @@ function transportFrom(value: string): number {
   return at;
 }
 
-/**
- * Reads the first Via of a field value; null when it is malformed. Other values may follow it after a comma: `text`
- * ends before.
- */
+/** Parses the first Via of a field value, or returns null if it is malformed. `text` excludes any further comma-separated values. */
 export function parseVia(value: string): Via | null {
   const via = parseSentBy(value);
   return via !== null && readParameters(value, via) ? via : null;
@@ -59,10 +52,7 @@ export function parseVia(value: string): Via | null {
 
 type WritableVia = { -readonly [Key in keyof Via]: Via[Key] };
 
-/**
- * What is before the parameters, which may be malformed: enough to answer whoever sent it. `text` ends where they
- * start.
- */
+/** Parses only the part before the parameters, which is enough to respond even if they are malformed. `text` ends where they start. */
 export function parseSentBy(value: string): WritableVia | null {
   const nameFrom = transportFrom(value);
   if (nameFrom < 0) return null;
@@ -92,7 +82,7 @@ export function parseSentBy(value: string): WritableVia | null {
   };
 }
 
-/** Fills `via` with the parameters behind its text, which they become part of; false when they are malformed. */
+/** Adds the parameters to `via` and to its text. Returns false if they are malformed. */
 function readParameters(value: string, via: WritableVia): boolean {
   let at = via.text.length;
   while (at < value.length && value.charCodeAt(at) !== COMMA) {
@@ -112,27 +102,23 @@ function readParameters(value: string, via: WritableVia): boolean {
 
 const slot: ParameterSlot = { name: '', value: null };
 
-/** All parameters of a Via, for those that nobody needs often (maddr, ttl, keep, alias ...). */
+/** Returns all parameters of a Via, including the rarely needed ones (maddr, ttl, keep, alias). */
 export function viaParametersOf(via: Via): Parameters {
   const semicolon = via.text.indexOf(';');
   return (semicolon < 0 ? null : parametersFrom(via.text, semicolon)) ?? new Map();
 }
 
-/**
- * A second Via in a response: it is on its way to somebody else, and a client discards it (RFC 3261, 8.1.3.3; RFC 4475,
- * 3.3.10).
- */
+/** A response with a second Via is meant for another element, so a client discards it (RFC 3261, 8.1.3.3; RFC 4475, 3.3.10). */
 export function isMisrouted(response: SipResponse): boolean {
   const { fields, via } = response;
   const first = fields.indexOf('via');
-  // The text of the first value is what the field starts with.
+  // The field starts with the first value's text, so any extra length is a second value.
   return first < 0 || fields.indexOf('via', first + 1) >= 0 || fields.valueAt(first).length !== via.text.length;
 }
 
 /**
- * Where a response over UDP goes (RFC 3261, 18.2.2; RFC 3581, 4): maddr, else where the request came from at the port
- * that rport or sent-by names. `source` is where the request came from; over connections the response goes back on the
- * connection and only failing that to this address.
+ * Returns the destination of a UDP response (RFC 3261, 18.2.2; RFC 3581, 4): maddr, or else the request's `source` host
+ * with the port selected by rport or sent-by. Over a connection, this address is only a fallback.
  */
 export function responseTarget(via: Via, source: { readonly host: string; readonly port: number }): { host: string; port: number } {
   const port = via.port ?? (via.transport === 'TLS' ? 5061 : 5060);
