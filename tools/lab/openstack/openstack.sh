@@ -1,7 +1,7 @@
 #!/bin/bash
-# Real OpenStack (Keystone, Placement, Glance, Neutron, Nova with its fake hypervisor) from Debian's packages, on loopback ports of its own and in the folder
-# that is its first argument; NODE is the Node to run. Prints `ready` when a server can be launched, lives until its stdin is closed, and takes everything with
-# it. Why the settings are as they are: README.md. Nothing of the system's own configuration is read or changed but /etc/nova/api-paste.ini.
+# Runs a real OpenStack (Keystone, Placement, Glance, Neutron, and Nova with its fake hypervisor) from Debian's packages, on dedicated loopback ports and in the
+# folder given as the first argument. NODE is the Node executable. Prints `ready` when a server can be launched, and stops all services when its stdin closes.
+# README.md explains the settings. The system's own configuration is neither read nor changed, except that /etc/nova/api-paste.ini is read.
 set -eu
 D=$1 HERE=$(cd "$(dirname "$0")" && pwd)
 export PATH=/usr/sbin:/usr/bin:/sbin:/bin
@@ -20,12 +20,12 @@ finish() {
     sleep 0.25
   done
   for group in "${groups[@]}"; do kill -KILL -- "-$group" 2>/dev/null || true; done
-  # Erlang's name server makes itself a daemon; by its port it is ours.
+  # Erlang's port mapper (epmd) daemonizes itself; its port identifies it as this lab's.
   ERL_EPMD_PORT=15681 epmd -kill || true
 }
 trap finish EXIT
 trap 'exit 143' TERM INT HUP
-# Each in a process group of its own: some fork.
+# Each service gets its own process group, because some of them fork.
 bg() { name=$1; shift; setsid "$@" >"log/$name.out" 2>&1 3>&- </dev/null & groups+=($!); }
 ok() { for _ in $(seq 240); do "$@" >/dev/null 2>&1 && return; sleep 0.5; done; echo "gave up on: $*"; exit 1; }
 
@@ -175,7 +175,7 @@ keystone=(keystone-manage --config-file keystone.conf) nova=(nova-manage --confi
 "${keystone[@]}" fernet_setup --keystone-user root --keystone-group root
 "${keystone[@]}" credential_setup --keystone-user root --keystone-group root
 "${keystone[@]}" bootstrap --bootstrap-password admin --bootstrap-public-url $K/v3/ --bootstrap-internal-url $K/v3/ --bootstrap-admin-url $K/v3/ --bootstrap-region-id RegionOne
-# uWSGI drops kept-alive connections at random; `Connection: close` says so beforehand.
+# uWSGI drops keep-alive connections at random, so `Connection: close` announces it.
 web=(uwsgi --master --die-on-term --plugins python3 --processes 1 --enable-threads --buffer-size 65535 --add-header 'Connection: close')
 bg keystone "${web[@]}" --threads 4 --http-socket 127.0.0.1:15000 --wsgi-file /usr/bin/keystone-wsgi-public --pyargv "--config-file $D/keystone.conf"
 placement-manage --config-file placement.conf db sync & a=$!
@@ -199,9 +199,9 @@ done
 for port in 15778 15696 15292 15774; do ok curl -s "http://127.0.0.1:$port/"; done
 bg nova-compute python3 -c "import sys; sys.argv=['nova-compute','--config-file','$D/nova.conf','--log-file','compute.log']; from nova.cmd.compute import main; main()"
 "$NODE" "$HERE/fill.ts" things
-# Until the host is mapped, the scheduler refuses every server.
+# Until the host is mapped, the scheduler rejects every server.
 mapped() { "${nova[@]}" cell_v2 discover_hosts --verbose 2>&1 | grep -q 'Creating host mapping'; }
 ok mapped
 echo ready >&3
-# The one who started this holds the other end; when it is gone, so is all of this.
+# The parent process holds the other end of stdin. When it exits, everything is stopped.
 cat >/dev/null

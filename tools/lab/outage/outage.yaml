@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../scenarios/scenario.schema.json
 #
-# What `npm run demo:outage` plays. Each of two zones has a conference server, and both need the store in zone a. Without the store, calls go on and
-# nobody new gets in. Without zone b, its callers are dropped and call again, and zone a feels nothing.
+# The scenario of `npm run demo:outage`. Each of two zones has a conference server, and both need the store in zone a. Without the store, existing
+# calls continue and new ones fail. Without zone b, its callers are dropped and call again, and zone a is unaffected.
 
 name: outage
 description: The store is gone, and then a zone
