@@ -1,6 +1,6 @@
-// Questions to the coordinator's aggregate: a metric over chosen tags (thresholds, summaries), the level of load now,
-// the last seconds (boards), and what is missing. Nothing here changes the aggregate. Metrics derived from load and
-// errors (builtin-metrics.ts) are answered like recorded ones.
+// Read-only queries on the coordinator's aggregate: a metric filtered by tags, the current load, the last seconds for
+// the live view, and the missing windows. Metrics that are derived from load and errors (builtin-metrics.ts) are
+// queried like recorded ones.
 
 import { highestNumber, holesUpTo } from '../base/number-set.ts';
 import type { MissingWindows } from '../core/events.ts';
@@ -15,12 +15,12 @@ import type { Tags } from './stats-types.ts';
 import { addTrendCell, rollupKey } from './timeline.ts';
 
 /**
- * A level that a node has not repeated for this long (swarm time) is gone with its node. Longer than a missed status report,
- * shorter than `down`.
+ * A gauge value expires if its node has not repeated it for this long (swarm time). This is longer than one missed
+ * status report and shorter than the `down` timeout.
  */
 export const LEVEL_STALE_MS = 5000;
 
-/** What a selector finds, over all nodes and the whole run; null = no samples. */
+/** The merged values that match a selector, over all nodes and the whole run. */
 export type Selected =
   | { readonly kind: 'trend'; readonly histogram: Histogram }
   | { readonly kind: 'counter'; readonly sum: number }
@@ -57,7 +57,7 @@ export function selectFolds(aggregate: Aggregate, folds: readonly SeriesFold[]):
         if (fold.kind !== 'gauge') continue;
         min = Math.min(min, fold.min);
         max = Math.max(max, fold.max);
-        // A level goes with its node; what its machine has cost stays spent.
+        // A gauge value expires with its node, except for the cost, which has already been incurred.
         const fromMs = fold.metric === METRIC.cost ? Number.NEGATIVE_INFINITY : aggregate.newestStartMs - LEVEL_STALE_MS;
         for (const reading of fold.byNode.values()) if (reading.startMs >= fromMs) value += reading.last;
       }
@@ -66,7 +66,7 @@ export function selectFolds(aggregate: Aggregate, folds: readonly SeriesFold[]):
   }
 }
 
-/** Groups that a selector means: one, or all. */
+/** Returns the groups that a selector matches: one, all, or none if it has other tags. */
 function groupsOf(aggregate: Aggregate, tags: Tags): string[] {
   const wantsMore = Object.keys(tags).some((name) => name !== 'group');
   return wantsMore ? [] : [...aggregate.groups.keys()].filter((group) => tags.group === undefined || tags.group === group);
@@ -83,7 +83,8 @@ function selectLevel(aggregate: Aggregate, field: 'owned' | 'active', tags: Tags
     return Math.round(levelMs / (1000 * stepS));
   };
   const keys = [...points.keys()].sort((left, right) => left - right);
-  // Before the load and after it there is always nobody, which says nothing; and the seconds next to that are not whole.
+  // The level is always zero before and after the load, and the adjacent seconds are incomplete, so the minimum ignores
+  // them.
   const whole = keys.filter((key) => [key - 1, key, key + 1].every((near) => levelAt(near, 'owned') > 0));
   const levels = whole.map((key) => levelAt(key, field));
   const now = liveLoad(aggregate, groups);
@@ -121,7 +122,7 @@ function selectDerived(aggregate: Aggregate, metric: string, tags: Tags): Select
   }
 }
 
-/** All series of `metric` that carry every one of `tags`, as one. */
+/** Merges all series of `metric` that have every one of `tags`. Returns null if there are no samples. */
 export function select(aggregate: Aggregate, metric: string, tags: Tags, recordedAs: readonly string[] = [metric]): Selected | null {
   const derived = selectDerived(aggregate, metric, tags);
   if (derived !== undefined) return derived;
@@ -130,7 +131,7 @@ export function select(aggregate: Aggregate, metric: string, tags: Tags, recorde
   return selectFolds(aggregate, folds);
 }
 
-/** Endpoints owned and active now over all nodes heard of lately; of some groups or of all. */
+/** Returns the current number of assigned and active endpoints on all nodes that reported recently, for the given groups or for all. */
 export function liveLoad(aggregate: Aggregate, groups?: ReadonlySet<string>): { owned: number; active: number } {
   let owned = 0;
   let active = 0;
@@ -152,7 +153,10 @@ export interface Recent {
   readonly pass: number;
 }
 
-/** One metric and group over the last `spanS` seconds, leaving out the newest two, whose windows are still arriving. */
+/**
+ * Returns one metric of one group over the last `spanS` seconds. The newest two seconds are excluded because their
+ * windows are still arriving.
+ */
 export function recent(aggregate: Aggregate, metric: string, group: string, spanS: number): Recent {
   const { timeline } = aggregate;
   const histogram = createHistogram();
@@ -176,30 +180,31 @@ export function recent(aggregate: Aggregate, metric: string, group: string, span
 }
 
 /**
- * Windows that are not in the report. `seconds` is the length, or its upper bound where a lost node left `to` open;
- * null = unknown.
+ * A range of windows that are missing from the report. `seconds` is its length, or an upper bound if the node was lost
+ * and `to` is open; null if unknown.
  */
 export interface Gap {
   readonly node: NodeId;
   readonly from: number;
   readonly to: number | null;
   readonly seconds: number | null;
-  /** The window is there without the samples of a worker, or of an earlier life of the node, that died with them. */
+  /** The window exists, but lacks the samples of a worker or of an earlier process of the node that crashed. */
   readonly isPart?: true;
 }
 
 export interface GapFacts {
-  /** From the nodes' done entries. */
+  /** The last window number of each node, from its `done` entry. */
   readonly windowLast: Readonly<Record<NodeId, number>>;
   readonly missing: readonly MissingWindows[];
-  /** When a node was declared down (swarm time): it recorded nothing after that. */
+  /** Swarm time at which each lost node was declared down. It recorded nothing after that. */
   readonly lostAtSwarmMs: ReadonlyMap<NodeId, number>;
   readonly t0SwarmMs: number | null;
 }
 
 /**
- * Seconds between a lost node's last window and its `down`. Windows from before the load may have begun on a clock of
- * their own, and nothing that counts was lost before.
+ * Returns the seconds between a lost node's last window and its `down` entry. Windows from before the load can be
+ * stamped with the node's own clock, and no relevant data is lost before the load, so the count starts at T0 at the
+ * earliest.
  */
 function openSeconds(aggregate: Aggregate, node: NodeId, { lostAtSwarmMs, t0SwarmMs }: GapFacts): number | null {
   const lostAtMs = lostAtSwarmMs.get(node);
@@ -209,13 +214,16 @@ function openSeconds(aggregate: Aggregate, node: NodeId, { lostAtSwarmMs, t0Swar
   return Math.max(0, Math.ceil((lostAtMs - fromMs) / 1000));
 }
 
-/** Windows that lack a part, of nodes that had load. */
+/** Returns the incomplete windows of nodes that had load. */
 function partGapsOf({ tainted, nodes }: Aggregate): Gap[] {
   const lacking = tainted.filter(({ node, reasons }) => hasLostPart(reasons) && (nodes.get(node)?.started ?? 0) > 0);
   return lacking.map(({ node, number }) => ({ node, from: number, to: number, seconds: 1, isPart: true }));
 }
 
-/** Holes in what arrived, and after its end as far as done entries and `missing` say. Sorted by node and number. */
+/**
+ * Returns the gaps between the received windows, and those after the last one according to the `done` entries and
+ * `missing`. The result is sorted by node and window number.
+ */
 export function gapsOf(aggregate: Aggregate, facts: GapFacts): Gap[] {
   const { windowLast, missing } = facts;
   const gaps: Gap[] = [];
@@ -231,7 +239,7 @@ export function gapsOf(aggregate: Aggregate, facts: GapFacts): Gap[] {
   return gaps.sort((a, b) => (a.node === b.node ? a.from - b.from : a.node < b.node ? -1 : 1));
 }
 
-/** Share (0 to 1) of windows with load whose measurements are not to be trusted. */
+/** Returns the fraction of windows with load that are tainted. */
 export function taintedShare(aggregate: Aggregate): number {
   let all = 0;
   let tainted = 0;

@@ -1,8 +1,9 @@
-// The coordinator's fold of all windows of all nodes into the run's statistics. Idempotent by (node, window number),
-// and every operation in it commutes, so late, repeated and reordered windows give the same result as tidy ones;
-// percentiles come from merged histograms only. Load that a node produced under a claim which lost (P3) is left out,
-// with everything else its group recorded in that window, and counted as discarded. Reading it (thresholds, boards,
-// summaries) is aggregate-read.ts; the run by the second is timeline.ts.
+// The coordinator's aggregate of all windows from all nodes. Adding a window is idempotent by node and window number,
+// and all operations commute, so late, repeated and reordered windows give the same result. Percentiles come only from
+// merged histograms. Load that a node produced under a losing claim (P3) is counted as discarded, together with
+// everything else its group recorded in that window.
+//
+// Queries are in aggregate-query.ts, and the per-second data is in timeline.ts.
 
 import { addNumber, createNumberSet, hasNumber, highestNumber, type NumberSet } from '../base/number-set.ts';
 import type { NodeId } from '../core/messages.ts';
@@ -24,25 +25,25 @@ import type { ErrorCount, GeneratorHealth, GroupLoad, Series, Tags, Window } fro
 import { addCauseToTimeline, addLoadToTimeline, addToTimeline, createTimeline, TIMELINE_BOUNDS, type Timeline } from './timeline.ts';
 
 export const AGGREGATE_BOUNDS = {
-  /** Distinct series of the whole run: a trend takes 5 to 50 kB here. */
+  /** Maximum number of distinct series in a run. A trend takes 5 to 50 kB. */
   seriesMax: 20_000,
-  /** Metric names that may have a series {overflow:true} beyond that. */
+  /** Maximum number of metric names that get an {overflow:true} series beyond that limit. */
   overflowSeriesMax: 500,
-  /** Distinct (side, group, cause). */
+  /** Maximum number of distinct combinations of side, group and cause. */
   errorsMax: 2_000,
-  /** Tainted windows kept one by one; beyond it they are only counted. */
+  /** Maximum number of tainted windows that are kept individually. Further ones are only counted. */
   taintedMax: 20_000,
 } as const;
 
 export interface AggregateInit {
   /**
-   * Whether `node` is the one whose samples count for this claim (`shard.epoch`). Asked once a claim and node; see
-   * `hasStaleClaims`.
+   * Returns true if the samples of `node` count for this claim (`shard.epoch`). Called once for each claim and node;
+   * see `hasStaleClaims`.
    */
   readonly isWinner: (claimId: string, node: NodeId) => boolean;
-  /** Left out: the run is not broken down by place. */
+  /** If omitted, the results are not broken down by location. */
   readonly places?: PlaceRules;
-  /** A node whose windows have series of hosts is a scout in any case. */
+  /** A node whose windows contain host series counts as a scout regardless of this function. */
   readonly isScout?: (node: NodeId) => boolean;
   readonly pointsMax?: number;
   readonly seriesMax?: number;
@@ -58,7 +59,7 @@ export type SeriesFold = { readonly metric: string; readonly tags: Tags } & (
   | { readonly kind: 'trend'; readonly histogram: Histogram }
   | { readonly kind: 'counter'; sum: number }
   | { readonly kind: 'rate'; pass: number; total: number }
-  /** A level is the sum over nodes of the last value each reported; min and max are of single nodes. */
+  /** The value of a gauge is the sum of the last value from each node. `min` and `max` are those of single nodes. */
   | { readonly kind: 'gauge'; readonly byNode: Map<NodeId, GaugeReading>; min: number; max: number }
 );
 
@@ -78,18 +79,16 @@ export interface NodeFold {
   readonly numbers: NumberSet;
   isScout: boolean;
   windows: number;
-  /** Endpoint lives it started under winning claims. */
+  /** Number of endpoint sessions that the node started under winning claims. */
   started: number;
   failed: number;
   errorsTarget: number;
-  /**
-   * Windows with load in them, and how many of these are tainted: the share that decides whether a run's figures hold.
-   */
+  /** The number of windows with load, and how many of them are tainted. Their ratio decides whether the run's results are valid. */
   loadWindows: number;
   taintedLoadWindows: number;
   taintedWindows: number;
   newestStartMs: number;
-  /** Of the window with the highest number. */
+  /** The load and health from the window with the highest number. */
   load: Map<string, LoadReading>;
   health: GeneratorHealth | null;
   readonly worst: { cpuCores: number; memoryMb: number; loopDelayMs: number; latenessMs: number; socketDrops: number };
@@ -113,26 +112,26 @@ export interface Aggregate {
   readonly timeline: Timeline;
   readonly places: Places;
   /**
-   * By selector, the samples of thresholds that choose nodes by label; null while those nodes have recorded none. A selector
-   * is missing until a node with its labels has had load.
+   * The samples of thresholds that select nodes by label, keyed by selector. The value is null until those nodes record
+   * a sample. A selector is absent until a node with its labels has had load.
    */
   byLabels?: Map<string, SeriesFold | null>;
-  /** Null until a scout has told something. */
+  /** Null until a scout has reported. */
   hosts: HostTracks | null;
   readonly peaks: Peaks;
   readonly worstPairs: PairSummary[];
-  /** Null until a board asks for it. */
+  /** Null until the live view requests it. */
   requests: RecentRequests | null;
   readonly tainted: TaintedWindow[];
   readonly taintedReasons: Map<string, number>;
   taintedCount: number;
   readonly mishaps: Mishap[];
-  /** Verdicts given on claims, by `claimId node`. */
+  /** Cached decisions on claims, keyed by `claimId node`. */
   readonly claimsJudged: Map<string, { readonly claimId: string; readonly node: NodeId; readonly isWinner: boolean }>;
-  /** `merged`: windows among these whose samples were already summed with those of other nodes. Left out while 0. */
+  /** `merged` counts the discarded windows whose samples were already summed with those of other nodes. It is omitted while zero. */
   readonly discarded: { windows: number; started: number; merged?: number };
   duplicates: number;
-  /** Series of windows that went to {overflow:true}. */
+  /** Number of window series that were added to {overflow:true}. */
   seriesOverflowed: number;
   newestStartMs: number;
   oldestStartMs: number;
@@ -185,7 +184,7 @@ function nodeOf(aggregate: Aggregate, node: NodeId): NodeFold {
   return made;
 }
 
-/** How a claim of a node is named in facts.json. */
+/** Returns the key of a node's claim in facts.json. */
 export const claimKey = (claimId: string, node: NodeId): string => `${claimId} ${node}`;
 
 export function isWinner(aggregate: Aggregate, claimId: string, node: NodeId): boolean {
@@ -197,10 +196,10 @@ export function isWinner(aggregate: Aggregate, claimId: string, node: NodeId): b
   return verdict;
 }
 
-/** Of each node, the last claims of each group that all won. Most windows repeat them. */
+/** For each node and group, the most recent list of claims that all won. Most windows repeat the same list. */
 const wonClaims = new WeakMap<NodeFold, Map<string, readonly string[]>>();
 
-/** Whether the node won every claim of this load. */
+/** Returns true if the node won every claim of this load. */
 export function hasWon(aggregate: Aggregate, node: NodeId, { group, claims }: GroupLoad): boolean {
   const fold = aggregate.nodes.get(node);
   const won = fold && wonClaims.get(fold);
@@ -211,17 +210,14 @@ export function hasWon(aggregate: Aggregate, node: NodeId, { group, claims }: Gr
   return true;
 }
 
-/**
- * True when a claim judged earlier would be judged differently now: the caller folds the stored windows again into a
- * new aggregate.
- */
+/** Returns true if an earlier decision on a claim no longer holds. The caller must then rebuild the aggregate from the stored windows. */
 export function hasStaleClaims(aggregate: Aggregate, isWinnerNow: AggregateInit['isWinner']): boolean {
   for (const judged of aggregate.claimsJudged.values()) if (isWinnerNow(judged.claimId, judged.node) !== judged.isWinner) return true;
   return false;
 }
 
 const kindKey = rememberedKeys((kind: string, key) => `${kind}:${key}`);
-/** By the tags as an object, which decoded windows share. */
+/** Cached by the identity of the tags object, which decoded windows share. */
 const knownSeriesKey = rememberedKeys((tags: Tags, metric) => seriesKey(metric, tags));
 
 function foldOf(aggregate: Aggregate, { metric, tags, data }: Series): SeriesFold {
@@ -229,7 +225,7 @@ function foldOf(aggregate: Aggregate, { metric, tags, data }: Series): SeriesFol
   let kept = { metric, tags };
   let key = kindKey(data.kind, knownSeriesKey(tags, metric));
   if (!aggregate.series.has(key) && aggregate.series.size >= seriesMax) {
-    // First the tags go, then (a program that invents metric names) the name too.
+    // The tags are dropped first. If a program keeps creating new metric names, the name is dropped too.
     kept = { metric: aggregate.series.size < seriesMax + AGGREGATE_BOUNDS.overflowSeriesMax ? metric : 'overflow', tags: OVERFLOW_TAGS };
     key = kindKey(data.kind, seriesKey(kept.metric, kept.tags));
     aggregate.seriesOverflowed += 1;
@@ -295,7 +291,7 @@ function absorbError(aggregate: Aggregate, window: Window, error: ErrorCount): v
   aggregate.errors.set(key, { side: error.side, group: error.group, cause, count: (found?.count ?? 0) + error.count, ...sample });
 }
 
-/** A node that stood still ran nothing meanwhile: its levels hold for the rest of the window. */
+/** A stalled node ran nothing during the stall, so its levels apply only to the rest of the window. */
 const workedMs = ({ durationMs, health }: Window): number =>
   durationMs < STILL_MS_MIN ? durationMs : Math.max(0, durationMs - health.loopDelayMsMax);
 
@@ -335,8 +331,8 @@ function absorbHealth(aggregate: Aggregate, node: NodeId, fold: NodeFold, window
 }
 
 /**
- * The newest window is the one with the highest number, not the latest start: before a node has heard a coordinator its
- * windows begin on its own clock, which may be days ahead.
+ * The newest window is the one with the highest number, not the latest start. Until a node has contacted a coordinator,
+ * its windows use its own clock, which can be days ahead.
  */
 function noteNewest(aggregate: Aggregate, fold: NodeFold, startMs: number): void {
   const wasNewest = fold.newestStartMs === aggregate.newestStartMs;
@@ -348,7 +344,10 @@ function noteNewest(aggregate: Aggregate, fold: NodeFold, startMs: number): void
     );
 }
 
-/** A scout shares the fate of its host: however it fares, that says nothing of the generator or of how far the load is. */
+/**
+ * A scout is affected by the faults on its host, so its windows indicate neither the health of the generator nor the
+ * progress of the load.
+ */
 function absorbScout(aggregate: Aggregate, node: NodeId, fold: NodeFold, window: Window, isNewest: boolean): void {
   fold.isScout = true;
   if (isNewest) {
@@ -385,7 +384,7 @@ function absorbByLabels(aggregate: Aggregate, node: NodeId, window: Window, coun
   }
 }
 
-/** Folds one window in. `duplicate` when this (node, number) was there already; then nothing changes but a count. */
+/** Adds one window. If its node and number were already added, it is only counted as a duplicate. */
 export function absorb(aggregate: Aggregate, node: NodeId, window: Window): 'absorbed' | 'duplicate' {
   const fold = nodeOf(aggregate, node);
   const isNewest = window.number > highestNumber(fold.numbers);
@@ -412,7 +411,7 @@ export function absorb(aggregate: Aggregate, node: NodeId, window: Window): 'abs
 
   const counts = (group: string | undefined): boolean => group === undefined || !losers.has(group);
   for (const series of window.series) {
-    // The level of all groups holds the losers' as well.
+    // The level over all groups includes the load of losing claims.
     const isCounted = counts(series.tags.group) && (losers.size === 0 || series.tags.group !== undefined || !isLoadLevel(series));
     if (isCounted) absorbSeries(aggregate, node, window, series);
   }

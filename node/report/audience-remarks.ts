@@ -1,5 +1,5 @@
-// What came of messages that a whole audience was meant to hear: by how many they were heard, how late, and how exact that
-// is when speaker and listener are on different machines.
+// Builds the summary note on broadcast messages: how much of the audience received them, the delay, and the accuracy of
+// that delay when sender and receiver are on different machines.
 
 import type { Aggregate } from './aggregate.ts';
 import { select } from './aggregate-read.ts';

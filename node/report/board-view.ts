@@ -1,6 +1,6 @@
-// What the live board shows, once a second, from the aggregate and the facts of the moment. Level figures are the last
-// that nodes reported; rates and p95 are over the last ten whole seconds, errors over the last two, so that they end with
-// their cause. Troubles appear only while there is something wrong: that is the board's way of being quiet.
+// Builds the live view once a second from the aggregate and the current facts. Gauges show the last values that the
+// nodes reported. Rates and p95 cover the last ten whole seconds; error rates cover the last two, so that they stop
+// soon after their cause. Problems are listed only while they exist.
 
 import type { NodeId } from '../core/messages.ts';
 import type { Aggregate } from './aggregate.ts';
@@ -17,9 +17,9 @@ import { firstFew, formatCount, plural } from './units.ts';
 
 const CAUSES_SHOWN = 4;
 const NODES_SHOWN = 4;
-/** More of them would show errors long after the last, and too few just after the first. */
+/** A longer span would show errors long after the last one, and too low a rate just after the first. */
 const ERRORS_S = 2;
-/** The newest seconds are left out: their windows are still arriving. */
+/** The newest seconds are excluded because their windows are still arriving. */
 const ARRIVING_S = 2;
 
 export interface BoardFacts {
@@ -27,7 +27,7 @@ export interface BoardFacts {
   readonly targets?: readonly string[];
   readonly phase: BoardView['phase'];
   readonly elapsedMs: number;
-  /** Null = not known yet. */
+  /** Null until it is known. */
   readonly t0SwarmMs: number | null;
   readonly totalMs: number | null;
   readonly endpointsPeak: number;
@@ -39,27 +39,27 @@ export interface BoardFacts {
   readonly groups: readonly {
     readonly group: string;
     readonly type: string;
-    /** What the plan wants active now. */
+    /** Number of endpoints that are planned to be active now. */
     readonly planned: number;
     /**
-     * The least that it wanted in the last two seconds: nodes' windows are of different age, and on a ramp that is no
-     * shortfall.
+     * The lowest planned number in the last two seconds. The nodes' windows differ in age, which must not look like a
+     * shortfall on a ramp.
      */
     readonly plannedLately: number;
     readonly peak: number;
   }[];
   readonly types: readonly TypeMetrics[];
-  /** Short names of nodes that are down, and of all nodes. */
+  /** Short names of the nodes that are down. */
   readonly nodesLost: readonly string[];
   readonly nodeNames: ReadonlyMap<NodeId, string>;
-  /** As evaluated this second. */
+  /** The results of the latest evaluation. */
   readonly thresholds: readonly ThresholdResult[];
   readonly note: string | null;
-  /** Until the plan is carried out and the machines are off; null = not known, or over. */
+  /** Time until the plan is complete and the machines are shut down; null if unknown or past. */
   readonly leftMs: number | null;
 }
 
-/** What comes to a rate: of less than a second of load there is none to tell. */
+/** Returns null for less than one second of load, which gives no meaningful rate. */
 const perSecond = (count: number, seconds: number): number | null => (seconds < 1 ? null : count / seconds);
 
 /**
@@ -73,9 +73,9 @@ function loadBeganS({ nodes }: Aggregate, t0SwarmMs: number): number {
 }
 
 /**
- * What a group's p95 is of: the latency of its type with most samples lately, the first declared of equals
- * (the whole before its parts). Where some are of requests the others are not asked: connections that come about
- * quickly are no answers.
+ * Returns the samples for a group's p95: the latency metric of its type with the most recent samples. A tie goes to the
+ * first one declared, which puts a total before its phases. Request latencies take precedence, because fast connections
+ * do not imply fast responses.
  */
 function mainLatency(aggregate: Aggregate, types: readonly TypeMetrics[], type: string, group: string): Recent | null {
   const latencies = (types.find((one) => one.type === type)?.metrics ?? []).filter(({ kind, unit }) => kind === 'trend' && unit === 'ms');
@@ -88,7 +88,7 @@ function mainLatency(aggregate: Aggregate, types: readonly TypeMetrics[], type: 
   return main;
 }
 
-/** Lately, whether they were answered or not: a latency knows only of those that were. */
+/** Returns the number of recent requests, including those without a response, which a latency metric does not count. */
 function requestsSent(aggregate: Aggregate, types: readonly TypeMetrics[], type: string, group: string): number {
   const counters = (types.find((one) => one.type === type)?.metrics ?? []).flatMap(({ requests }) => requests?.count ?? []);
   return Math.max(0, ...counters.map((name) => recent(aggregate, name, group, RECENT_S).count));
@@ -100,7 +100,7 @@ function boardGroup(aggregate: Aggregate, facts: BoardFacts, { group, type, plan
   const errors = recent(aggregate, METRIC.errors, group, ERRORS_S);
   const { newest, stepS } = aggregate.timeline;
   const endS = (newest - Math.ceil(ARRIVING_S / stepS) + 1) * stepS;
-  // In the first seconds a part of the span lies before T0: divide by what there was.
+  // In the first seconds, part of the span lies before T0, so the rate is divided by the time since T0.
   const sinceT0S = facts.t0SwarmMs === null ? Number.POSITIVE_INFINITY : endS - loadBeganS(aggregate, facts.t0SwarmMs);
   return {
     group,
@@ -127,7 +127,7 @@ function errorTrouble(aggregate: Aggregate, side: 'target' | 'generator'): Board
   return [{ level: 'error', text: `${plural(total, what)}: ${shown}` }];
 }
 
-/** What endpoint types watch for themselves. */
+/** Returns the alarms that endpoint types declare on their own metrics. */
 function alarmTroubles(aggregate: Aggregate, { groups, types }: BoardFacts): BoardTrouble[] {
   return groups.flatMap(({ group, type }) => {
     const watched = types.find((one) => one.type === type)?.metrics ?? [];
@@ -150,7 +150,7 @@ function taintTrouble(aggregate: Aggregate, names: ReadonlyMap<NodeId, string>):
   return [{ level: 'warning', text: `load generator overloaded${where}, results tainted: ${shown}` }];
 }
 
-/** Thresholds mean nothing before the first request is sent. */
+/** Thresholds are meaningless before the first request is sent. */
 const isUnderLoad = ({ phase }: BoardFacts): boolean => phase === 'running' || phase === 'draining';
 
 function troublesOf(aggregate: Aggregate, facts: BoardFacts): BoardTrouble[] {
@@ -162,7 +162,7 @@ function troublesOf(aggregate: Aggregate, facts: BoardFacts): BoardTrouble[] {
   troubles.push(...alarmTroubles(aggregate, facts));
   const planned = facts.groups.reduce((sum, group) => sum + group.plannedLately, 0);
   const { owned } = liveLoad(aggregate);
-  // Two per cent and two endpoints: ramps are sampled at slightly different moments on every node.
+  // The tolerance is 2 % or two endpoints, because each node samples a ramp at a slightly different time.
   if (facts.phase === 'running' && facts.elapsedMs > LEVEL_STALE_MS && planned - owned > Math.max(2, planned * 0.02)) {
     troubles.push({
       level: 'warning',
@@ -183,7 +183,7 @@ function troublesOf(aggregate: Aggregate, facts: BoardFacts): BoardTrouble[] {
   return troubles;
 }
 
-/** From the first board on that knows the run's types, the aggregate keeps the last seconds by request. */
+/** The aggregate starts tracking recent requests with the first view for which the run's endpoint types are known. */
 function requestsOf(aggregate: Aggregate, { types, t0SwarmMs }: BoardFacts): ReturnType<typeof recentRequests> {
   if (types.length === 0) return null;
   aggregate.requests ??= followRequests(requestRules(types), aggregate.newestStartMs);

@@ -1,7 +1,7 @@
-// When thresholds are broken and met again, as notes: the coordinator evaluates them once a second, and this remembers
-// what was told. A threshold is broken with the first evaluation that fails, and met again once it held for MET_MS on
-// end, so that a figure at its limit is one band and not fifty. What thresholds mean for the run (ending it, its
-// verdict) is lifecycle.ts and verdict.ts.
+// Records an event when a threshold is breached and when it is met again. The coordinator evaluates thresholds once a
+// second. A breach begins with the first failed evaluation and ends once the threshold has been met for MET_MS without
+// interruption, so that a value near its limit produces one band instead of many. The effect of thresholds on the run
+// is in lifecycle.ts and verdict.ts.
 
 import type { Note } from './notes.ts';
 import type { ThresholdResult } from './summary-types.ts';
@@ -9,27 +9,30 @@ import { formatMeasured } from './units.ts';
 
 const MET_MS = 5000;
 
-/** By `selector expression`: broken, and since when it has been met again (own clock); null = it is not. */
+/**
+ * The breached thresholds, keyed by `selector expression`. `metSinceMs` is the local time since which a threshold has
+ * been met again, or null.
+ */
 export type Breaches = Map<string, { metSinceMs: number | null }>;
 
 export const createBreaches = (): Breaches => new Map();
 
 /**
- * What a coordinator that took over finds, once, in one note: what its predecessor told as broken and is met now is no
- * longer broken. What is broken is told by `noteBreaches`.
+ * Returns the event that a new coordinator records once, to end the breaches of its predecessor that are now met.
+ * Current breaches are recorded by `noteBreaches`.
  */
 export function noteFound(results: readonly ThresholdResult[]): Note[] {
   const met = results.filter(({ state }) => state === 'pass').map(({ selector, expression }) => `${selector} ${expression}`);
   if (met.length === 0) return [];
   const text = `thresholds met after the change of coordinator: ${met.join(', ')}`;
-  // Of another kind than its marks, so that it ends what is open, and is nothing where nothing is.
+  // The event's kind differs from that of its spans, so it ends open bands but draws no annotation of its own.
   return [{ kind: 'phase', level: 'info', text, spans: met.map((key) => ({ kind: 'threshold', key, is: 'end' })) }];
 }
 
 const measuredOf = ({ selector, expression, observed, limit, unit }: ThresholdResult): string =>
   `${selector} ${expression}, measured ${formatMeasured(observed ?? 0, limit, unit)}`;
 
-/** What changed with this evaluation. */
+/** Returns the events for the changes in this evaluation. */
 export function noteBreaches(breaches: Breaches, results: readonly ThresholdResult[], nowMs: number): Note[] {
   const notes: Note[] = [];
   for (const result of results) {
@@ -55,7 +58,7 @@ export function noteBreaches(breaches: Breaches, results: readonly ThresholdResu
   return notes;
 }
 
-/** What these notes leave broken, and is met in the end. */
+/** Returns events that end the open breaches of thresholds that are met at the end of the run. */
 export function noteEnd(notes: readonly Pick<Note, 'spans'>[], results: readonly ThresholdResult[]): Note[] {
   const broken = new Set<string>();
   for (const { kind, key, is } of notes.flatMap(({ spans = [] }) => spans)) {

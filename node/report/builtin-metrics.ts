@@ -1,6 +1,6 @@
-// Metrics that every run has, whatever its endpoint types: some are recorded by the worker, some are derived from the
-// load and error tables of the windows when a threshold or the summary asks. An endpoint type declares its own metrics
-// beside these; a name belongs to one kind everywhere.
+// The metrics that every run has, regardless of its endpoint types. Some are recorded by the worker or the node, and
+// others are derived from the load and error tables of the windows on demand. Endpoint types declare additional
+// metrics. A metric name has the same kind everywhere.
 
 import type { MetricDeclaration, Series } from './stats-types.ts';
 
@@ -28,16 +28,16 @@ export const METRIC = {
   errors: 'errors',
 } as const;
 
-/** What workers tell of the levels within their second, beside the tables: see peaks.ts. */
+/** Identifies the gauges in which workers report the load levels within a second (see peaks.ts). */
 export const isLoadLevel = (series: Series): series is Series & { readonly data: { readonly kind: 'gauge' } } =>
   series.data.kind === 'gauge' && (series.metric === METRIC.active || series.metric === METRIC.planned);
 
-/** Cause of an error: an endpoint left, and the target still owed it an answer (see node/http/caller.ts). */
+/** The error cause for a request that was still pending when its endpoint left (see node/http/caller.ts). */
 export const UNANSWERED = 'unanswered';
 
 /**
- * These know groups (errors also side and cause), but not the tags that a scenario gives to them: the tables they come
- * from have none.
+ * These metrics have the `group` tag (errors also `side` and `cause`), but no tags from the scenario, because their
+ * source tables have none.
  */
 export const DERIVED_METRICS: ReadonlySet<string> = new Set([
   METRIC.active,
@@ -60,13 +60,13 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
   { name: METRIC.finished, kind: 'counter', unit: 'count', help: 'endpoint sessions that ended as planned' },
   { name: METRIC.failed, kind: 'counter', unit: 'count', help: 'endpoint sessions that ended with an error' },
   { name: METRIC.errors, kind: 'counter', unit: 'count', help: 'errors of the target and of the generator', tags: ['side', 'cause'] },
-  { name: METRIC.cost, kind: 'gauge', unit: 'usd', help: 'what the machines and their traffic cost so far, by their price tables' },
-  { name: METRIC.costPerHour, kind: 'gauge', unit: 'usd', help: 'what they cost an hour at the present pace' },
+  { name: METRIC.cost, kind: 'gauge', unit: 'usd', help: 'cost of the machines and their traffic so far, estimated from price tables' },
+  { name: METRIC.costPerHour, kind: 'gauge', unit: 'usd', help: 'cost per hour at the current rate' },
   {
     name: METRIC.swarmTimeError,
     kind: 'trend',
     unit: 'ms',
-    help: "how exact the nodes' swarm time was, where a type measures times between nodes",
+    help: "error of the nodes' swarm time, for endpoint types that measure times between nodes",
   },
   {
     name: METRIC.seriesOverflow,
@@ -84,6 +84,6 @@ export const BUILTIN_METRICS: readonly MetricDeclaration[] = [
     name: METRIC.outOfRange,
     kind: 'counter',
     unit: 'count',
-    help: 'trend values below zero or that are no number, counted as zero',
+    help: 'trend values that were negative or not a number, counted as zero',
   },
 ];

@@ -10,7 +10,7 @@ import { formatCount, plural } from './units.ts';
 interface Words {
   readonly text: string;
   readonly remedy: string | null;
-  /** Replaces `remedy` when the target never responds, because less load does not help then. */
+  /** Replaces `hint` if the target never responds, because less load does not help then. */
   readonly deadRemedy?: string;
 }
 
@@ -51,7 +51,7 @@ const SILENT_WORDS: Readonly<Record<string, Words>> = {
   'proxy-refused': { text: 'the proxy refused the connection', remedy: 'check `proxy` and its credentials' },
 };
 
-/** Causes that mean that the client stopped waiting. The stage says for what. */
+/** Causes that mean that the client stopped waiting. The stage indicates what it was waiting for. */
 const TIMEOUTS: ReadonlySet<string> = new Set(['timeout', 'connect-timeout', 'unanswered']);
 const TIMEOUT_WORDS: Readonly<Partial<Record<NonNullable<ErrorFields['stage']>, Words>>> = {
   connect: NO_CONNECTION,
@@ -162,15 +162,15 @@ export function troubleOf(error: Pick<ErrorCount, 'cause' | 'example' | 'fields'
   const fields = error.fields ?? legacyErrorFields(cause, error.example);
   const silent = silentWords(cause, fields);
   const { text, remedy, deadRemedy = remedy } = silent ?? answeredWords(cause, fields);
-  // A status shows that the address is right; the example, with the response body, says more.
+  // A status code proves that the address is right, and the example with the response body is more useful.
   const place = cause.startsWith('status-') ? null : (fields.address ?? null);
   return { text, remedy, deadRemedy, place, request: fields.request ?? null, isSilence: silent !== undefined };
 }
 
-/** A refused login explains a failure to join better than a more frequent error that other endpoints met later. */
+/** A rejected login explains a failure to join better than a more frequent error that other endpoints had later. */
 const LOGIN_REFUSED = /^(register-)?status-(401|403|407)$/;
 
-/** The error that most probably kept endpoints from joining: a refused login, or else the most frequent one. */
+/** Returns the error that most likely prevented endpoints from joining: a rejected login, or else the most frequent error. */
 export function keptOutBy<T extends Pick<ErrorCount, 'cause' | 'count'>>(errors: readonly T[]): T | null {
   const refusals = errors.filter(({ cause }) => LOGIN_REFUSED.test(cause));
   return (refusals.length > 0 ? refusals : errors).reduce<T | null>(
@@ -179,7 +179,7 @@ export function keptOutBy<T extends Pick<ErrorCount, 'cause' | 'count'>>(errors:
   );
 }
 
-/** The diagnosis as part of a sentence. `total` is the number of all errors. */
+/** Formats the diagnosis as part of a sentence. `total` is the number of all errors. */
 export function troubleText(error: ErrorCount, total: number): string {
   const { text, place } = troubleOf(error);
   const counts = `${formatCount(error.count)} of ${formatCount(total)} errors`;

@@ -1,20 +1,20 @@
-// The language of budgets: how much worse one run may be than another, in the words of thresholds with a change in place
-// of the limit, `http_req_duration: p(95)<+10%`. A change in per cent is one of the first run's figure, except for
-// shares, where it is points: from 1 % of failures `rate<+1%` goes to 2 %. This file parses and explains;
-// compare-judge.ts evaluates.
+// Parses budgets, which limit how much worse one run may be than another. The syntax is that of thresholds, with a
+// change in place of the limit: `http_req_duration: p(95)<+10%`. A percentage is relative to the first run's value,
+// except for rates, where it means percentage points: from a failure rate of 1 %, `rate<+1%` allows 2 %. Budgets are
+// evaluated in compare-judge.ts.
 
 import { isMap, parseDocument } from 'yaml';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { type Aggregation, type MetricSelector, parseExpression, parseSelector } from './threshold-syntax.ts';
 
 export interface Budget extends MetricSelector {
-  /** As the person wrote it: `http_req_duration{group:shop}` and `p(95)<+10%`. */
+  /** The text as the user wrote it, such as `http_req_duration{group:shop}` and `p(95)<+10%`. */
   readonly selectorText: string;
   readonly expressionText: string;
   readonly aggregation: Aggregation;
-  /** Else it is the least. */
+  /** True for an upper limit, false for a lower limit. */
   readonly isMost: boolean;
-  /** Added to the first run's figure, or, where it is a part of that, multiplied with it before. */
+  /** The allowed change. It is added to the first run's value, after being multiplied by that value if it is relative. */
   readonly change: number;
   readonly isPercent: boolean;
 }
@@ -23,31 +23,33 @@ const EXAMPLE = "'http_req_duration: p(95)<+10%'";
 const problem = (message: string, hint: string): { ok: false; problems: readonly Problem[] } =>
   fail({ code: 'QUILT_BUDGET', message, hint });
 
-/** Metric and tags, then the expression; thresholds are shown without the colon, and may be pasted so. */
+/** Matches the selector and the expression. The colon is optional, so that a threshold can be pasted from a summary. */
 const PARTS = /^\s*([A-Za-z_]\w*\s*(?:\{.*\})?)\s*(?::|\s)\s*(.*?)\s*$/s;
 
 function budgetOf(selectorText: string, expressionText: string): Result<Budget> {
   const selector = parseSelector(selectorText);
   if (!selector.ok) return selector;
-  // The language of thresholds knows no sign for more.
+  // The threshold syntax has no plus sign.
   const expression = parseExpression(expressionText.replace(/([<>=])\s*\+/, '$1'));
-  if (!expression.ok) return problem(`'${expressionText}' is no budget`, `write ${EXAMPLE}: the change that is allowed`);
+  if (!expression.ok) return problem(`'${expressionText}' is not a budget`, `write the allowed change, for example ${EXAMPLE}`);
   const { aggregation, operator, limit, unit } = expression.value;
-  if (operator === '==' || operator === '!=') return problem(`'${expressionText}': a budget is a most or a least`, `write ${EXAMPLE}`);
+  if (operator === '==' || operator === '!=')
+    return problem(`'${expressionText}': a budget must be an upper or a lower limit`, `write ${EXAMPLE}`);
   const isMost = operator.startsWith('<');
   if (!isMost && limit > 0)
-    return problem(`'${expressionText}' would ask for more than before`, "write '>-10%' for what may be at most 10 % less");
+    return problem(`'${expressionText}' would require an increase over the first run`, "write '>-10%' to allow a decrease of at most 10 %");
   return ok({ ...selector.value, selectorText, expressionText, aggregation, isMost, change: limit, isPercent: unit === 'percent' });
 }
 
-/** `metric{tag:value}: aggregation<+change`. */
+/** Parses `metric{tag:value}: aggregation<+change`. */
 export function parseBudget(text: string): Result<Budget> {
   const [, selector, expression] = PARTS.exec(text) ?? [];
-  if (selector === undefined || expression === undefined || expression === '') return problem(`'${text}' is no budget`, `write ${EXAMPLE}`);
+  if (selector === undefined || expression === undefined || expression === '')
+    return problem(`'${text}' is not a budget`, `write ${EXAMPLE}`);
   return budgetOf(selector.trim(), expression);
 }
 
-/** A file of them, as `thresholds` of a scenario: metrics, and one expression or several for each. */
+/** Parses a budget file. Like the `thresholds` of a scenario, it maps each metric to one or more expressions. */
 export function parseBudgets(text: string, file: string): Result<readonly Budget[]> {
   const document = parseDocument(text);
   const values: unknown = document.errors.length > 0 || !isMap(document.contents) ? null : document.toJS();
@@ -55,8 +57,8 @@ export function parseBudgets(text: string, file: string): Result<readonly Budget
     return fail({
       code: 'QUILT_BUDGET',
       file,
-      message: 'no budgets are in it',
-      hint: 'a line for each, like http_req_duration: p(95)<+10%',
+      message: 'the file contains no budgets',
+      hint: 'write one budget per line, for example http_req_duration: p(95)<+10%',
     });
   const read = Object.entries(values).flatMap(([selector, expressions]) =>
     [expressions].flat().map((expression) => budgetOf(selector, String(expression))),

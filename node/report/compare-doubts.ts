@@ -1,6 +1,6 @@
-// Why times that differ by more than chance may yet say nothing of the target's speed: they are of failures, of a single
-// moment, or of a generator that was later in one run. Such a difference is "cannot tell", and the reason is a note.
-// Budgets take none of these for an excuse.
+// Detects confounders of a significant latency difference: the times are those of failures, come from a single moment,
+// or were measured by a generator that lagged in one run. Such a difference is reported as "cannot tell", with the
+// reason as a note. Budgets ignore confounders.
 
 import type { Figure } from './compare-chance.ts';
 import type { Interval } from './compare-interval.ts';
@@ -10,32 +10,32 @@ import { formatMs } from './units.ts';
 interface Side {
   readonly figure: Figure;
   readonly profile: Profile | null;
-  /** Of the requests whose times these are. */
+  /** Failure rate of the requests that these latencies belong to. */
   readonly failedShare: number;
 }
 
-/** How much more of the quicker run must have failed. Praise is withheld sooner than a warning. */
+/** Minimum excess of the failure rate in the faster run. An improvement is discounted sooner than a regression. */
 const FAILED_MORE = { better: 0.05, worse: 0.5 };
 const NAMES_SHOWN = 3;
 
-/** Null = there is none. The interval does not hold zero. */
+/** Returns null if there is no confounder. The interval must exclude zero. */
 export function doubtOf(subject: string, first: Side, second: Side, { low, high }: Interval): string | null {
   const [quick, slow] = low > 0 ? [first, second] : [second, first];
   if (quick.failedShare - slow.failedShare >= FAILED_MORE[low > 0 ? 'worse' : 'better'])
-    return 'more requests failed in the quicker run, and a failure may be quick';
+    return 'more requests failed in the faster run, and failures can be fast';
   if ([first, second].every(({ profile }) => profile?.[figureKey(subject, AT_ONCE)] !== undefined))
-    return 'samples of one moment count as one; a ramp spreads them';
+    return 'samples from a single moment count as one; use a ramp to spread them out';
   const [quickMs, slowMs] = [quick, slow].map(({ profile }) => profile?.[LATENESS]?.value);
-  // It must cover all of the change that is sure, and half of what was measured.
+  // The lateness must explain the lower confidence bound of the change, and half of the measured change.
   const neededMs = Math.max(low, -high, (slow.figure.value - quick.figure.value) / 2);
   if (quickMs === undefined || slowMs === undefined || slowMs - quickMs < neededMs) return null;
-  return `the generator itself was later in the slower run (p99 ${formatMs(slowMs)} against ${formatMs(quickMs)} in an average second), which could explain it; give it a quieter machine`;
+  return `the load generator lagged more in the slower run (p99 ${formatMs(slowMs)} against ${formatMs(quickMs)} in an average second), which could explain it; run it on a less busy machine`;
 }
 
-/** One for each reason. */
+/** Returns one note for each confounder. */
 export const doubtNotes = (doubted: readonly { readonly name: string; readonly doubt: string }[]): string[] =>
   [...Map.groupBy(doubted, ({ doubt }) => doubt)].map(([doubt, figures]) => {
     const names = [...new Set(figures.map(({ name }) => name))];
     const more = names.length > NAMES_SHOWN ? ` and ${names.length - NAMES_SHOWN} more` : '';
-    return `times of ${names.slice(0, NAMES_SHOWN).join(', ')}${more} differ, but ${doubt}`;
+    return `latencies of ${names.slice(0, NAMES_SHOWN).join(', ')}${more} differ, but ${doubt}`;
   });

@@ -1,6 +1,7 @@
-// The figures that a budget is about. The summary is asked first, since a baseline has nothing else; what it does not hold
-// is selected from the run's windows, as a threshold would. Throughout, null means that there were no samples, which fails
-// a budget, and undefined that nobody can know, which is a problem of the command line and no regression.
+// Looks up the statistics that a budget refers to. The summary is tried first, because a baseline has nothing else.
+// Other statistics are selected from the run's windows, as for a threshold. In this file, null means that there were no
+// samples, which fails a budget; undefined means that the value is not available, which is a usage error and not a
+// regression.
 
 import { fail, ok, type Result } from '../base/errors.ts';
 import { suggestion } from '../base/suggest.ts';
@@ -50,7 +51,7 @@ export const answers = (row: RequestSummary, percentile: number): Figure | null 
   return points === null ? null : percentileFigure(points, row.count, percentile);
 };
 
-/** What a summary has for a selector: a metric's values, or those of one request. */
+/** The summary's data for a selector: the values of a metric, or the row of one request. */
 type Found =
   | { readonly values: MetricValues; readonly subject: string }
   | { readonly row: RequestSummary; readonly part: 'latency' | 'count' | 'share' };
@@ -61,13 +62,13 @@ const LIVES = new Map<string, 'started' | 'finished' | 'failed'>([
   [METRIC.failed, 'failed'],
 ]);
 
-/** Counters that stand in the tables of load and errors. */
+/** Returns a counter from the load and error tables. */
 function tableCount({ load, errors }: Summary, { metric, tags }: MetricSelector): number | null | undefined {
   const group = tags.group === undefined ? load.total : load.groups.find((each) => each.group === tags.group);
   if (group === undefined) return null;
   const lives = LIVES.get(metric);
   if (lives !== undefined) return group[lives];
-  // Causes are listed up to a bound, and in a baseline not at all.
+  // A summary lists only a limited number of causes, and a baseline lists none.
   if (metric !== METRIC.errors || Object.keys(tags).some((tag) => tag !== 'side')) return undefined;
   const ofSide = (side: string, count: number): number => (matchesTags({ side }, tags) ? count : 0);
   return ofSide('target', errors.targetTotal) + ofSide('generator', errors.generatorTotal);
@@ -87,11 +88,11 @@ function foundIn(summary: Summary, { metric, tags }: MetricSelector, types: read
     if (whole === undefined || names.length !== 1 || tags.group === undefined) continue;
     const group = whole.groups.find((each) => each.group === tags.group);
     if (group !== undefined) return { values: group.values, subject };
-    // One group alone is not listed: it is the whole.
+    // A single group is not listed separately, because it equals the total.
     const possible = summary.load.groups.filter(({ type }) => type === category || !types.some((each) => each.type === category));
     if (whole.groups.length === 0 && possible.length === 1 && possible[0]!.group === tags.group)
       return { values: whole.values, subject: metric };
-    // Which of several it was, the summary does not say.
+    // The summary does not record which of several groups it was.
     if (whole.groups.length === 0 && summary.load.groups.some((each) => each.group === tags.group)) return undefined;
   }
   const isRecorded = summary.categories.some(({ metrics }) => metrics.some((one) => one.metric === metric));
@@ -147,7 +148,7 @@ function figureOf(found: Found, aggregation: Aggregation, seconds: number): Figu
 const countOf = (sum: number, { name }: Aggregation, seconds: number): Figure | undefined =>
   name === 'count' ? countFigure(sum) : name === 'rate' ? countFigure(sum, 1 / Math.max(seconds, 0.001)) : undefined;
 
-/** Under which a profile would have it; null for one group's part of a request. */
+/** Returns the key in a profile, or null for one group's part of a request. */
 function keyOf(found: Found | null, aggregation: Aggregation, isShare: boolean): string | null {
   if (found === null || ('row' in found && found.row.group !== null)) return null;
   const subject = 'row' in found ? requestSubject(found.row) : found.subject;
@@ -164,7 +165,7 @@ function fromWindows(
 ): Figure | null | undefined {
   const selected = select(aggregate, metric, tags, names);
   const values = valuesOf(selected, seconds * 1000);
-  // The budget has lost its secrets (secrets.ts), and the windows have not.
+  // Secrets are masked in the budget (secrets.ts), but not in the windows.
   if (values === null) return Object.values(tags).some((value) => value.includes('...')) ? undefined : null;
   if (selected?.kind !== 'trend' || aggregation.name !== 'p') return figureOf({ values, subject: metric }, aggregation, seconds);
   return percentileFigure(histogramPoints(selected.histogram, aggregation.percentile), selected.histogram.count, aggregation.percentile);
@@ -176,12 +177,15 @@ function declarationOf({ metric, tags, aggregation }: Budget, declared: readonly
   const [known] = metricsNamed(metric, declared);
   if (known === undefined)
     return [...FAULT_METRICS, ...HOST_METRICS].some(({ name }) => name === metric)
-      ? refused(`${metric}: faults and hosts take no budgets`, 'give it a threshold in the scenario')
-      : refused(`neither run knows a metric '${metric}'`, suggestion(metric, [...new Set(declared.map(({ name }) => name))]));
+      ? refused(`${metric}: fault and host metrics cannot have a budget`, 'use a threshold in the scenario instead')
+      : refused(`neither run has a metric '${metric}'`, suggestion(metric, [...new Set(declared.map(({ name }) => name))]));
   const problem = checkExpression({ ...known, name: metric }, { aggregation, operator: '<', limit: 0 });
   if (problem !== null) return fail(problem);
   if (known.kind === 'trend' && (aggregation.name === 'min' || aggregation.name === 'max'))
-    return refused(`the ${aggregation.name} of ${metric} is one sample, which cannot be told from chance`, 'take a percentile');
+    return refused(
+      `the ${aggregation.name} of ${metric} is a single sample, so a change cannot be distinguished from noise`,
+      'use a percentile',
+    );
   const itsTags = ['group', ...(known.tags ?? [])];
   const alien = Object.keys(tags).find((tag) => DERIVED_METRICS.has(metric) && !itsTags.includes(tag));
   return alien === undefined ? ok(known) : refused(`${metric} has no tag '${alien}'`, suggestion(alien, itsTags));
@@ -190,7 +194,7 @@ function declarationOf({ metric, tags, aggregation }: Budget, declared: readonly
 interface BudgetFigures extends Pick<MetricDeclaration, 'kind' | 'unit'> {
   readonly before: Figure | null;
   readonly after: Figure | null;
-  /** Under which the profiles of both runs would have it. */
+  /** The key of the statistic in the profiles of both runs. */
   readonly key: string | null;
 }
 
@@ -210,12 +214,13 @@ export function budgetFigures(
   const names = [...new Set(recordedNames(metric, declaredBy(types)))];
   const read = runs.map(({ summary, aggregate }, index) => {
     const seconds = summary.run.durationMs / 1000;
-    // Summaries of two metrics, as of sip_mos and h323_mos, cannot be merged.
+    // The summaries of two metrics, such as sip_mos and h323_mos, cannot be merged.
     const all = names.map((name) => foundIn(summary, { metric: name, tags }, types)).filter((each) => each !== null);
     const found = all.length === 0 ? null : all.length === 1 ? all[0] : undefined;
     const held = found && figureOf(found, aggregation, seconds);
     const figure = held === undefined && aggregate !== undefined ? fromWindows(aggregate, budget, names, seconds) : held;
-    // What a group could have counted and did not is zero. But nothing falls from zero: such a budget would always pass.
+    // A counter that a group could have incremented but did not is zero. This does not apply to the first run under a
+    // lower limit, because such a budget would always pass.
     const used = types.filter(({ type }) =>
       summary.load.groups.some((each) => each.type === type && each.group === (tags.group ?? each.group)),
     );
@@ -226,7 +231,7 @@ export function budgetFigures(
   if (before?.figure === undefined || after?.figure === undefined)
     return refused(
       `the ${before?.figure === undefined ? 'first' : 'second'} run's summary has no ${expressionText.replace(/\s*[<>].*/, '')} of ${selectorText}`,
-      'compare run folders, which have their windows; a summary or baseline has p(50), p(95) and p(99), counts and rates of one metric, group or request',
+      'compare run folders, which include the windows; a summary or baseline has only p(50), p(95), p(99), counts and rates of one metric, group or request',
     );
   return ok({ kind, unit, before: before.figure, after: after.figure, key: before.key === after.key ? before.key : null });
 }

@@ -1,7 +1,9 @@
-// The confidence interval of a difference between two runs. Each run is cut into blocks of time, and a figure knows how
-// far each block pulls it (compare-profile.ts). Blocks of the two runs are taken from each other, so that what both
-// have, a ramp or a warm-up, is no noise. The rest tells the error (compare-wander.ts), with Student's t. Nothing is drawn
-// by lot. What sets a whole run off, as another machine does, cannot be seen from within two runs.
+// Computes the confidence interval of a difference between two runs. Each run is split into time blocks, and each
+// statistic records the influence of every block (compare-profile.ts). The blocks of the two runs are subtracted, so a
+// ramp or warm-up that both have does not count as noise. The standard error comes from the residuals
+// (compare-wander.ts) and is used with Student's t.
+//
+// The method is deterministic. It cannot detect an effect on a whole run, such as a different machine.
 
 import { ERRORS, type Figure } from './compare-chance.ts';
 import { standardError } from './compare-wander.ts';
@@ -9,13 +11,13 @@ import { median } from './numbers.ts';
 import { NORMAL_DEGREES, studentT } from './student.ts';
 
 export interface BlockFigure extends Figure {
-  /** By how much each block raises the figure; absent where only a summary is at hand. */
+  /** The influence of each block on the statistic. Absent if only a summary is available. */
   readonly pulls?: readonly number[];
-  /** The figure of each block alone; null = no samples. */
+  /** The statistic of each block alone; null for a block without samples. */
   readonly curve?: readonly (number | null)[];
 }
 
-/** Of second minus first, in the figure's unit. */
+/** The interval of second minus first, in the statistic's unit. */
 export interface Interval {
   readonly low: number;
   readonly high: number;
@@ -23,30 +25,33 @@ export interface Interval {
 
 export interface Confidence {
   readonly waves: number;
-  /** Standard errors to each side: of one that the waves tell, and of one that counts tell. */
+  /** Critical values: `student` for an error estimated from the cosine components, and `normal` for one estimated from counts. */
   readonly student: number;
   readonly normal: number;
 }
 
-/** For gates and shares: so many times one run's unrest may be chance. More is the other run's own doing. */
+/** For gates and rates, the error is capped at this multiple of one run's variability. Anything more is attributed to the other run. */
 const UNREST_MAX = 4;
-/** Fewer blocks do not say what is usual. */
+/** Minimum number of blocks for estimating the typical change. */
 const USUAL_BLOCKS_MIN = 10;
-/** The median distance of normal values from their middle, in standard deviations. */
+/** The median absolute deviation of a normal distribution, in standard deviations. */
 const MEDIAN_DEVIATION = 0.6745;
 
-/** Waves of 36 s and longer, in an even number; but fewer than 4 tell nothing, and more than 16 need more blocks. */
+/**
+ * Uses an even number of cosine components with periods of 36 s or more. Fewer than 4 are uninformative, and more than
+ * 16 would need more blocks.
+ */
 export function confidenceOf(risk: number, durationMs: number): Confidence {
   const waves = Math.min(16, Math.max(4, 2 * Math.floor(durationMs / 36_000)));
   return { waves, student: studentT(risk, waves), normal: studentT(risk, NORMAL_DEGREES) };
 }
 
-/** The error of a difference of two such runs, from each block to the next, where a ramp adds little. */
+/** Estimates the error of a difference between two such runs from successive blocks, which a ramp hardly affects. */
 const unrestOf = (pulls: readonly number[]): number => Math.hypot(...pulls.slice(1).map((pull, block) => pull - pulls[block]!));
 
 /**
- * The change that block after block shows; null = too few have samples. Medians are not moved by a stall, and all blocks
- * count as a single reading, which allows for their being alike.
+ * Returns the interval of the typical change per block, or null if too few blocks have samples. The median is robust
+ * against a stall. All blocks count as a single observation, which allows for their correlation.
  */
 function usualChange(first: BlockFigure, second: BlockFigure, student: number, isFactor: boolean): Interval | null {
   const scaled = (value: number | null = null): number => (value === null ? Number.NaN : isFactor ? Math.log(value) : value);
@@ -59,15 +64,15 @@ function usualChange(first: BlockFigure, second: BlockFigure, student: number, i
 }
 
 export interface IntervalRule extends Confidence {
-  /** Shares differ by points, all else by a factor. */
+  /** Rates are compared by their difference, and everything else by its ratio. */
   readonly isShare: boolean;
-  /** A stall or a burst of failures that only the second run has does not widen the interval that judges it. */
+  /** In a gate, a stall or a burst of failures that only the second run has does not widen the interval. */
   readonly isGate: boolean;
 }
 
 /**
- * No narrower than if all samples were independent: few of them may lie close together by luck. Only at a gate it may be,
- * where one stall of the first run would else excuse a second one that is worse from start to end.
+ * The interval is at least as wide as for independent samples, because a few samples can be close together by accident.
+ * A gate is the exception: there, one stall in the first run must not excuse a second run that is worse throughout.
  */
 export function intervalOf(first: BlockFigure, second: BlockFigure, { waves, student, normal, isShare, isGate }: IntervalRule): Interval {
   const change = second.value - first.value;
@@ -78,10 +83,11 @@ export function intervalOf(first: BlockFigure, second: BlockFigure, { waves, stu
   const expected = first.pulls.map((pull) => (isFactor ? (pull * second.value) / first.value : pull));
   const unexpected = second.pulls.map((pull, block) => pull - expected[block]!);
   const error = standardError(unexpected, waves);
-  // An outage that only one run has is what the runs differ by, and no noise: shares go by the quieter run.
+  // An outage in only one run is a real difference and not noise, so rates use the variability of the steadier run.
   const measures = isGate ? [expected] : isShare ? [expected, second.pulls] : [];
   const up = student * Math.min(error, ...measures.map((pulls) => UNREST_MAX * unrestOf(pulls)));
-  // What may be twice as much may be half as much, not nothing.
+  // The interval is symmetric on a logarithmic scale: if the value could be twice as high, it could be half as high,
+  // but not zero.
   const down = isFactor ? up / (1 + up / second.value) : up;
   const [low, high] = [change - Math.max(below, down), change + Math.max(above, up)];
   const usual = isGate ? usualChange(first, second, student, isFactor) : null;

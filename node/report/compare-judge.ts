@@ -1,7 +1,7 @@
-// Whether a run is worse than another by more than a budget allows. What is over it fails, unless chance explains it
-// (compare-interval.ts, or without windows compare-chance.ts): then it is told and fails nothing, since a gate that
-// fails by chance is soon switched off. What cannot be judged fails: a metric without samples, and a run that was
-// stopped, tainted, or not answered.
+// Evaluates whether a run is worse than another by more than a budget allows. An exceeded budget fails unless sampling
+// noise can explain it (compare-interval.ts, or sampling-error.ts without windows). In that case it is only reported,
+// because a gate that fails at random is soon disabled. A budget that cannot be evaluated fails: a metric has no
+// samples, or a run was stopped, tainted or received no responses.
 
 import { type ExitName, fail, ok, type Problem, type Result } from '../base/errors.ts';
 import type { Aggregate } from './aggregate.ts';
@@ -15,26 +15,26 @@ import type { RequestSummary, Summary } from './summary-types.ts';
 import { formatCount, formatPercent } from './units.ts';
 
 export interface BudgetResult {
-  /** `http_req_duration{group:shop} p(95)`, or a request and what of it. */
+  /** The selector, such as `http_req_duration{group:shop}`, or a request name with its statistic. */
   readonly what: string;
   readonly budget: string;
   readonly unit: MetricUnit;
-  /** Null = no samples. */
+  /** Null if there were no samples. */
   readonly first: number | null;
   readonly second: number | null;
-  /** What the second run could come to. */
+  /** The value that the second run is allowed to reach. */
   readonly limit: number | null;
-  /** chance: over the limit, by so little or of so few samples that a run like it may be under it. */
+  /** `chance` means that the limit is exceeded, but not significantly: a repeated run could be within it. */
   readonly state: 'pass' | 'fail' | 'chance' | 'no-samples';
-  /** Of the change, where windows told it. */
+  /** The confidence interval of the change, if windows were available. */
   readonly interval?: Interval;
 }
 
 export interface BudgetVerdict {
   readonly exit: ExitName;
-  /** Why these runs cannot be judged by each other; with one of them nothing passes. */
+  /** Reasons why the runs cannot be compared. With any of them, the verdict is not a pass. */
   readonly obstacles: readonly string[];
-  /** The worst first. */
+  /** Sorted with the worst result first. */
   readonly results: readonly BudgetResult[];
 }
 
@@ -42,24 +42,24 @@ export interface BudgetsInit {
   readonly first: Summary;
   readonly second: Summary;
   readonly budgets: readonly Budget[];
-  /** Share by which every request may be worse; null = nobody asked for that. */
+  /** The fraction by which each request may be worse; null without --max-worse. */
   readonly worseMax: number | null;
-  /** Requests of both runs, each beside itself; undefined = that run did not make it. */
+  /** The requests of both runs in pairs. An element is undefined if that run did not make the request. */
   readonly pairs: readonly (readonly [RequestSummary | undefined, RequestSummary | undefined])[];
-  /** Of all endpoint types. */
+  /** The metrics of all endpoint types. */
   readonly types: readonly TypeMetrics[];
-  /** From the windows, by `figureKey`; null = they do not tell. */
+  /** Returns the interval from the windows for a `statisticKey`, or null if there is none. */
   readonly intervals?: (key: string) => Interval | null;
-  /** Of the first and the second run, where its windows are at hand. */
+  /** The aggregates of the first and the second run, if their windows are available. */
   readonly aggregates?: readonly (Aggregate | undefined)[];
 }
 
-/** Such a difference is the machine's, whatever share of a quick answer it is. */
+/** Smaller latency differences are attributed to the machine, however large they are relative to a fast response. */
 export const FREE_MS = 1;
-/** And this share of failures is nobody's alarm, however many times none it is. */
+/** Smaller changes of a failure rate are ignored, however large they are relative to a rate near zero. */
 export const FREE_SHARE = 0.001;
 
-/** Reasons of a verdict that say nothing against the measurement. */
+/** Verdict reasons that do not invalidate the measurement. */
 const MEASURED: ReadonlySet<string> = new Set(['threshold-failed', 'teardown-failed']);
 
 interface Obstacle {
@@ -67,7 +67,7 @@ interface Obstacle {
   readonly exit: ExitName;
 }
 
-/** Why a run is no whole measurement; null = it is one. */
+/** Returns why a run is not a complete measurement, or null if it is one. */
 export function flawOf({ verdict }: Summary): string | null {
   const decisive = verdict.reasons.find(({ level }) => level !== 'note');
   return decisive === undefined || MEASURED.has(decisive.code) ? null : decisive.message;
@@ -76,9 +76,9 @@ export function flawOf({ verdict }: Summary): string | null {
 function obstacleOf(summary: Summary, which: 'first' | 'second'): Obstacle[] {
   const flaw = flawOf(summary);
   if (flaw === null) return [];
-  // What the target did to the newer run is the target's failure; all else is a measurement that is missing.
+  // A failure that the target caused in the second run is a regression. Anything else is a missing measurement.
   const isTargets = which === 'second' && summary.verdict.exit === 'thresholdFailed';
-  return [{ text: `the ${which} run is no whole measurement: ${flaw}`, exit: isTargets ? 'thresholdFailed' : 'generatorOverloaded' }];
+  return [{ text: `the ${which} run is not a complete measurement: ${flaw}`, exit: isTargets ? 'thresholdFailed' : 'generatorOverloaded' }];
 }
 
 interface Compared {
@@ -107,18 +107,19 @@ function judge({ what, budget, unit, isMost, limitOf, interval }: Compared, firs
     const isSure = isMost ? first.value + interval.low > limit : first.value + interval.high < limit;
     return { ...told, limit, state: isSure ? 'fail' : 'chance' };
   }
-  // Both may have been lucky or unlucky, rarely both at once and as much.
+  // The errors of the two runs are independent, so they add in quadrature.
   const ofFirst = isMost ? limitOf(first.value + first.above) - limit : limit - limitOf(first.value - first.below);
   const ofSecond = isMost ? second.below : second.above;
   return { ...told, limit, state: over > Math.hypot(ofFirst, ofSecond) ? 'fail' : 'chance' };
 }
 
-/** So many are not missing by chance, where users choose what they do. */
+/** A request with at least this count does not disappear by accident, even if endpoints choose their requests at random. */
 const GONE_MIN = 10;
 
 /**
- * Every request. One without a single answer has failures to be judged by; a new one may not fail. That the same
- * scenario no longer makes one is worse, too: what leads there fails, or ends early.
+ * Evaluates every request. One without any response is evaluated by its failure rate, and a new one must not fail. A
+ * request that the same scenario no longer makes is also a regression, because an earlier step must have failed or
+ * ended early.
  */
 function judgeRequests({ pairs, first: before, second: after, intervals }: BudgetsInit, worseMax: number): BudgetResult[] {
   const budget = `<+${Number((worseMax * 100).toPrecision(6))}%`;
@@ -167,7 +168,7 @@ function judgeBudget(budget: Budget, { first, second, types, intervals, aggregat
   );
 }
 
-/** How the second run differs: a part of the first one's figure, and points of a share. */
+/** Formats the change as a percentage of the first run's value, or in points for a rate. */
 export function budgetChange({ first, second, unit }: BudgetResult): string {
   if (first === null || second === null || first === second) return '';
   const sign = second > first ? '+' : '-';
@@ -176,24 +177,24 @@ export function budgetChange({ first, second, unit }: BudgetResult): string {
   return first === 0 ? 'new' : `${sign}${percent < 10 ? percent.toFixed(1) : formatCount(percent)} %`;
 }
 
-/** What the comparison came to, and what is worst. */
+/** Summarizes the verdict and its worst result. */
 export function budgetSentence({ exit, obstacles, results }: BudgetVerdict): string {
   const [worst] = results;
   const over = results.filter(({ state }) => state === 'fail').length;
-  // Why stands below it.
+  // The details are printed below the sentence.
   if (obstacles.length > 0) return obstacles[0]!.replace(/:.*/s, '');
-  if (worst?.state === 'chance') return `over the budget, which may be chance: ${worst.what}, ${budgetChange(worst)}`;
+  if (worst?.state === 'chance') return `over the budget, but within the noise: ${worst.what}, ${budgetChange(worst)}`;
   if (exit === 'pass' || worst === undefined) return 'no worse than the budget allows';
-  if (worst.state === 'no-samples') return `no samples of ${worst.what} to judge by`;
-  return `${over} of ${results.length} over the budget, ${worst.what} most: ${budgetChange(worst)}`;
+  if (worst.state === 'no-samples') return `no samples of ${worst.what} to evaluate`;
+  return `${over} of ${results.length} over the budget, worst is ${worst.what}: ${budgetChange(worst)}`;
 }
 
 const ORDER: readonly BudgetResult['state'][] = ['fail', 'no-samples', 'chance', 'pass'];
 
-/** By how much of what was allowed; null where nothing was measured. */
+/** Returns the distance from the limit, relative to the limit. */
 const excess = ({ second, limit }: BudgetResult): number => Math.abs(((second ?? 0) - (limit ?? 0)) / Math.max(Math.abs(limit ?? 0), 1e-9));
 
-/** Problems: budgets that these runs cannot answer. */
+/** Returns problems for budgets that these runs have no data for. */
 export function judgeBudgets(init: BudgetsInit): Result<BudgetVerdict> {
   const judged = init.budgets.map((budget) => judgeBudget(budget, init));
   const problems: readonly Problem[] = judged.flatMap((each) => (each.ok ? [] : each.problems));
@@ -210,8 +211,8 @@ export function judgeBudgets(init: BudgetsInit): Result<BudgetVerdict> {
   if (init.worseMax !== null && !hasCommon)
     return fail({
       code: 'QUILT_BUDGET',
-      message: 'these runs made no request of the same name, so there is nothing that could be worse',
-      hint: "name what to judge: --budget 'ep_join_duration: p(95)<+10%'",
+      message: 'these runs have no request name in common, so there is nothing to compare',
+      hint: "name a metric to compare: --budget 'ep_join_duration: p(95)<+10%'",
     });
   const results = [...judged.flatMap((each) => (each.ok ? [each.value] : [])), ...ofRequests].sort(
     (left, right) => ORDER.indexOf(left.state) - ORDER.indexOf(right.state) || (left.state === 'fail' ? excess(right) - excess(left) : 0),

@@ -1,7 +1,8 @@
-// What a comparison needs of a run's windows, small enough to be kept as a baseline: each figure of each metric and
-// request, and how far each 24th of the run pulls it. For a percentile that is what it loses when the block is left out
-// (the block jackknife: Künsch, Annals of Statistics 17, 1989); for means, rates and shares it is arithmetic.
-// A gauge's figure is its level, summed over nodes, on average over the time of the load.
+// Builds the profile of a run: the data that a comparison needs from its windows, small enough to store as a baseline.
+// It holds each statistic of each metric and request, and the influence of each of 24 time blocks on it. For a
+// percentile, the influence is the change when the block is left out (block jackknife: Künsch, Annals of Statistics 17,
+// 1989); for means and rates it is computed directly. The statistic of a gauge is its sum over nodes, averaged over the
+// time of the load.
 
 import { countFigure, exactly, type Figure, histogramPoints, meanFigure, percentileFigure, shareFigure } from './compare-chance.ts';
 import type { BlockFigure } from './compare-interval.ts';
@@ -13,26 +14,26 @@ import type { Series, SeriesData, TypeMetrics, Window } from './stats-types.ts';
 import type { RequestSummary, Summary } from './summary-types.ts';
 import { addToTimeline, addTrendCell, createTimeline, type Point, rollupKey, type Timeline } from './timeline.ts';
 
-/** Part of the format of baselines. */
+/** This number is part of the baseline format. */
 export const BLOCKS = 24;
-/** At least five points a block; what is beyond the rollups is compared by its counts. */
+/** Allows at least five points per block. Series beyond `rollupsMax` are compared by their counts. */
 const BOUNDS = { pointsMax: 10 * BLOCKS, rollupsMax: 1000 };
-/** Tags by which a summary has lines of their own. */
+/** Tags for which a summary has separate rows. */
 const LINE_TAGS = ['group', 'check', 'media'];
 const PARTS = ['latency', 'count', 'failed', 'passed'] as const;
 const PART_OF_KIND = { trend: 'latency', counter: 'count', rate: 'failed', gauge: 'level' } as const;
-/** One moment may lie across the border of two points. */
+/** One moment can span the boundary between two points. */
 const MOMENT_POINTS = 2;
 
-/** The key of how late the generator did what was due: the p99 of a window, on average. */
+/** The profile key of the generator's lateness: the p99 of a window, averaged over the run. It is stored in baselines. */
 export const LATENESS = 'generator lateness';
-/** The statistic that a subject has when all its times are of one moment: their number. */
+/** The statistic of a subject whose latency samples all come from one moment. Its value is the sample count. It is stored in baselines. */
 export const AT_ONCE = 'at once';
 
-/** By `figureKey`. */
+/** Keyed by `statisticKey`. */
 export type Profile = Readonly<Record<string, BlockFigure>>;
 
-/** `subject`: a metric as `seriesLabel` writes it, or a request. `statistic`: p95, avg, per s, share. */
+/** `subject` is a request, or a metric as `seriesLabel` formats it. `statistic` is, for example, `p95`, `avg`, `per s` or `share`. */
 export const figureKey = (subject: string, statistic: string): string => `${subject} ${statistic}`;
 export const requestSubject = ({ type, name }: Pick<RequestSummary, 'type' | 'name'>): string => `${type}:${name}`;
 
@@ -51,14 +52,14 @@ function ratioFigure(figure: Figure, parts: readonly number[], wholes: readonly 
   };
 }
 
-/** Values in ascending order, with their counts. */
+/** Returns the values in ascending order, with their counts. */
 function countsOf(histogram: Histogram): Map<number, number> {
   const counts = new Map<number, number>();
   forEachCount(histogram, (units, count) => void counts.set(units, (counts.get(units) ?? 0) + count));
   return counts;
 }
 
-/** Percentiles, ascending, of all values but those of `without`. */
+/** Returns the given percentiles (in ascending order) of all values except those in `without`. */
 function percentilesWithout(all: ReadonlyMap<number, number>, count: number, without: Histogram, percentiles: readonly number[]): number[] {
   const left = countsOf(without);
   const ranks = percentiles.map((percentile) => (percentile / 100) * (count - without.count));
@@ -73,7 +74,7 @@ function percentilesWithout(all: ReadonlyMap<number, number>, count: number, wit
 
 function trendFigures(tallies: readonly RequestTally[], percentiles: readonly number[]): Named[] {
   const blocks = tallies.map(({ latency }) => latency);
-  // What happens at one moment only, as everybody's joining, has no course over time.
+  // An event that happens at only one moment, such as all endpoints joining, has no course over time.
   if (blocks.filter(({ count }) => count > 0).length < 2) return [];
   const whole = createHistogram();
   for (const block of blocks) merge(whole, block);
@@ -109,8 +110,8 @@ function tallyOf(points: Blocks[number], subject: string): RequestTally {
 }
 
 /**
- * The points within the load, also empty ones. Nodes report before it and after it, too; and since windows begin anywhere
- * in a second, the outermost points may hold half of one or two.
+ * Returns the points within the load, including empty ones. Nodes also report before and after the load. Windows start
+ * anywhere within a second, so the outermost points, which can be partial, are excluded.
  */
 function loadedBlocks({ points, stepS }: Timeline, t0SwarmMs: number, durationMs: number): Blocks {
   const first = Math.ceil(t0SwarmMs / 1000 / stepS) + 1;
@@ -155,7 +156,7 @@ function profileOf({ run, categories, requests }: Summary, blocks: Blocks, loade
     const countOf = (tally: RequestTally): number => requestCount(tally.latency.count, tally);
     const judged = row.judged === undefined ? tallies.map(countOf) : tallies.map((tally) => tally.judged);
     keep(subject, [...trendFigures(tallies, [50, 95, 99]), ...momentFigures(subject, tallies), ...rateFigures(subject, tallies, countOf)]);
-    // Failures that began after the bound on rollups was reached are in the summary alone.
+    // Failures that began after the rollup limit was reached are only in the summary.
     if (sum(tallies.map(({ failed }) => failed)) === row.failed) keep(subject, shareFigures(tallies, judged));
   }
   return profile;
@@ -181,19 +182,19 @@ function levelsOf({ categories }: Summary, loaded: Blocks, stepS: number): Profi
 }
 
 export interface Profiler {
-  /** What was added: another profiler can go on from it. */
+  /** The data added so far, from which another profiler can continue. */
   readonly state: Timeline;
-  /** Each counted window once, in any order. */
+  /** Add each counted window once, in any order. */
   add(window: Pick<Window, 'startMs' | 'durationMs' | 'series' | 'health'>): void;
-  /** Null for a run that never began. */
+  /** Returns null for a run that never started. */
   finish(summary: Summary, t0SwarmMs: number): Profile | null;
 }
 
 export function createProfiler(types: readonly TypeMetrics[], timeline = createTimeline(BOUNDS)): Profiler {
-  // Types may share a metric, and only the summary knows under which of them its requests stand.
+  // Endpoint types can share a metric, and only the summary records which type its requests belong to.
   const rules = types.map((type) => requestRules([type]));
   const addSeries = (startMs: number, durationMs: number, { metric, tags, data }: Series): void => {
-    // A level times its seconds adds up over nodes and over time.
+    // A gauge value multiplied by its duration can be summed over nodes and over time.
     const added: SeriesData = data.kind === 'gauge' ? { kind: 'counter', sum: (data.last * durationMs) / 1000 } : data;
     const lines = LINE_TAGS.flatMap((tag) => (tags[tag] === undefined ? [] : seriesLabel(metric, { [tag]: tags[tag] })));
     for (const subject of [metric, ...lines]) addToTimeline(timeline, startMs, subject, PART_OF_KIND[data.kind], added);
@@ -205,7 +206,7 @@ export function createProfiler(types: readonly TypeMetrics[], timeline = createT
   return {
     state: timeline,
     add({ startMs, durationMs, series, health }) {
-      // Where nothing was due, as on a witness, nothing was late.
+      // A node with nothing scheduled, such as a witness, has no lateness.
       if (health.latenessMsP99 > 0) {
         addToTimeline(timeline, startMs, LATENESS, PART_OF_KIND.counter, { kind: 'counter', sum: 1 });
         addToTimeline(timeline, startMs, LATENESS, PART_OF_KIND.gauge, { kind: 'counter', sum: health.latenessMsP99 });

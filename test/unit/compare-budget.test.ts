@@ -41,11 +41,11 @@ describe('budget syntax', () => {
   ])('%s', (text, parts) => expect(parseBudget(text)).toMatchObject({ ok: true, value: parts }));
 
   it.each([
-    ['p(95)<+10%', 'is no budget'],
-    ['http_req_duration', 'is no budget'],
-    ['http_req_duration: faster', 'is no budget'],
-    ['http_req_duration: p(95)==10%', 'a most or a least'],
-    ['checks: rate>1%', 'more than before'],
+    ['p(95)<+10%', 'is not a budget'],
+    ['http_req_duration', 'is not a budget'],
+    ['http_req_duration: faster', 'is not a budget'],
+    ['http_req_duration: p(95)==10%', 'an upper or a lower limit'],
+    ['checks: rate>1%', 'an increase over the first run'],
   ])('rejects %s', (text, message) => {
     expect(parseBudget(text)).toMatchObject({
       ok: false,
@@ -123,7 +123,7 @@ describe('a budget', () => {
     const second = { ...run, verdict };
     const found = value(judged(['http_req_duration: p95<+10%'], { second }));
     expect(found.exit).toBe(expected);
-    expect(found.obstacles).toEqual(expected === 'pass' ? [] : ['the second run is no whole measurement: why']);
+    expect(found.obstacles).toEqual(expected === 'pass' ? [] : ['the second run is not a complete measurement: why']);
   });
 });
 
@@ -204,7 +204,7 @@ it('lists exceeded budgets first, with the size of the change', () => {
   const budget = value(judged([], { first, second, worseMax: 0.1 }));
   const lines = renderComparison(first, second, { color: false, columns: 110 }, budget).map((line) => line.trim().replace(/ +/g, ' '));
   expect(lines.slice(1, 4)).toEqual([
-    'FAIL 1 of 4 over the budget, slow\ufffd[2J p(95) most: +100 % exit 99',
+    'FAIL 1 of 4 over the budget, worst is slow\ufffd[2J p(95): +100 % exit 99',
     'budget first second change limit',
     '✗ slow\ufffd[2J p(95) <+10% 50.0 ms 100 ms +100 % 55.0 ms',
   ]);

@@ -1,4 +1,4 @@
-// 'Tests the HTML report: the order of its sections, escaping, and that charts neither lose an extreme value nor bridge
+// Tests the HTML report: the order of its sections, escaping, and that charts neither lose an extreme value nor bridge
 // a gap.
 
 import { describe, expect, it } from 'vitest';

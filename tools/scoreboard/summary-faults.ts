@@ -1,5 +1,5 @@
-// Faults in the summary: what is still broken, before anything else; the impact table, with what is known of each fault
-// below it; and the hosts that scouts watched. The words are report/impact/words.ts.
+// The fault sections of a terminal summary: faults that are still active, the impact table with the details of each
+// fault, and the hosts that scouts monitored.
 
 import { clean } from '../../node/base/clean-text.ts';
 import type { FaultsSummary, PlaySummary } from '../../node/report/impact/types.ts';
@@ -16,7 +16,7 @@ const COMPACT_PLAYS_SHOWN = 6;
 const HOSTS_SHOWN = 16;
 const LABEL_WIDTH = 13;
 
-/** Commands are neither cut nor wrapped: they are there to be pasted. */
+/** Commands are neither truncated nor wrapped, so that they can be pasted. */
 export const stuckLines = (summary: Summary, { style, edge }: Page): string[] =>
   stuckOf(summary).flatMap(({ text, commands }) => [
     ...wrap(clean(text), edge - 4).map((line) => `  ${style.bold(style.bad(line))}`),
@@ -40,7 +40,7 @@ const impactTableLines = ({ stepMs, plays }: FaultsSummary, shown: readonly Play
 
 const isUnhealed = ({ hosts }: PlaySummary): boolean => hosts.some(({ state }) => state === 'stuck' || state === 'unconfirmed');
 
-/** Sorts what the reader needs most to the top: no recovery before slow recovery. */
+/** Ranks a fault by severity: not healed, then not recovered, then unknown, then by recovery time. */
 function severityOf(play: PlaySummary): number {
   const { impact } = play;
   if (isUnhealed(play)) return Number.MAX_SAFE_INTEGER;
@@ -48,7 +48,7 @@ function severityOf(play: PlaySummary): number {
   return impact === null || impact.outcome === 'unknown' ? Number.MAX_SAFE_INTEGER - 2 : (impact.recoveryMs ?? -1);
 }
 
-/** The table alone, in time order. Of many faults it lists the worst, and every one that was not healed. */
+/** Returns only the table, in time order. With many faults, it lists the most severe ones and all that were not healed. */
 export function compactImpactLines({ faults }: Summary, page: Page): string[] {
   if (faults === undefined || faults.plays.length === 0) return [];
   const { plays } = faults;

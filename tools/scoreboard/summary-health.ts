@@ -1,5 +1,5 @@
-// Errors with their causes, the nodes' own health, and what happened when. Long lists are cut to what matters most, and
-// say how much was left out.
+// The errors, locations, nodes and events in a terminal summary. Long lists keep their most important items and count
+// the others.
 
 import { clean } from '../../node/base/clean-text.ts';
 import type { ErrorsSummary, EventSummary, NodeSummary, Summary } from '../../node/report/summary-types.ts';
@@ -25,7 +25,7 @@ interface Cause {
   count: number;
 }
 
-/** Adds up the groups of each cause, the most frequent cause first. The example is that of the group with most errors. */
+/** Sums each cause over all groups, and sorts by count in descending order. The example comes from the group with the most errors. */
 function causesOverGroups({ causes }: ErrorsSummary): Cause[] {
   const merged = new Map<string, Cause>();
   for (const { side, group, cause, count, example } of causes) {
@@ -37,7 +37,7 @@ function causesOverGroups({ causes }: ErrorsSummary): Cause[] {
   return [...merged.values()].sort((left, right) => right.count - left.count);
 }
 
-/** Each cause has a line, and its example stands below it, where a narrow terminal still has room for it. */
+/** Prints one line for each cause, with the example below it so that it fits a narrow terminal. */
 export function compactErrorLines({ errors, load }: Summary, page: Page): string[] {
   if (errors.targetTotal + errors.generatorTotal === 0) return [];
   const { style, edge } = page;
@@ -75,7 +75,10 @@ export function locationLines(summary: Summary, page: Page): string[] {
   ];
 }
 
-/** The committee is always shown. Lost nodes leave room for those that were most tainted or most late. */
+/**
+ * Selects the nodes to show. The committee is always included. Lost nodes can fill only part of the table, so that the
+ * most tainted or latest nodes also appear.
+ */
 function chooseNodes(nodes: readonly NodeSummary[]): readonly NodeSummary[] {
   if (nodes.length <= NODES_SHOWN) return nodes;
   const committee = nodes.filter(({ isCoordinator, isVoter }) => isCoordinator || isVoter);
@@ -89,7 +92,7 @@ function chooseNodes(nodes: readonly NodeSummary[]): readonly NodeSummary[] {
   return [...committee, ...lost, ...survivors.slice(0, rows - lost.length)];
 }
 
-/** Counts what a shortened table cannot show. */
+/** Counts the lost and tainted nodes if the table is truncated. */
 function hiddenTroubles(nodes: readonly NodeSummary[]): string {
   if (nodes.length <= NODES_SHOWN) return '';
   const lost = nodes.filter(({ state }) => state === 'lost').length;
@@ -97,7 +100,7 @@ function hiddenTroubles(nodes: readonly NodeSummary[]): string {
   return `${lost === 0 ? '' : ` · ${formatCount(lost)} lost`}${tainted === 0 ? '' : ` · ${formatCount(tainted)} tainted`}`;
 }
 
-/** Witnesses first; node-2 before node-10. */
+/** Sorts witnesses first, and then by name in numeric order (node-2 before node-10). */
 const byRoleAndName = (left: NodeSummary, right: NodeSummary): number =>
   Number(left.role === 'load') - Number(right.role === 'load') || left.name.localeCompare(right.name, 'en', { numeric: true });
 
@@ -138,7 +141,7 @@ export function nodeLines(summary: Summary, page: Page): string[] {
   ];
 }
 
-/** All that is not plain information, then the newest of the rest, in time order. */
+/** Selects the latest warnings and errors, fills up with the latest informational events, and keeps the time order. */
 function chooseEvents(events: readonly EventSummary[]): EventSummary[] {
   const loud = events.filter(({ level }) => level !== 'info').slice(-EVENTS_SHOWN);
   const quiet = events.filter(({ level }) => level === 'info').slice(-(EVENTS_SHOWN - loud.length) || events.length);

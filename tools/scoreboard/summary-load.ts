@@ -8,14 +8,14 @@ import { sectionLines } from './sections.ts';
 
 const LEVELS = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
 
-/** Values as one line of blocks, scaled to `max`; several values a block are shown by their highest. */
+/** Draws values as one line of block characters, scaled to `max`. A character that covers several values shows their maximum. */
 export function sparkline(values: readonly number[], max: number, width: number): string {
   if (values.length === 0 || max <= 0) return '';
   const columns = Math.min(width, values.length);
   return Array.from({ length: columns }, (_, column) => {
     const part = values.slice(Math.floor((column * values.length) / columns), Math.floor(((column + 1) * values.length) / columns));
     const value = Math.max(...part);
-    // Something is never drawn as nothing.
+    // A positive value is never drawn as a blank.
     return LEVELS[value <= 0 ? 0 : Math.max(1, Math.round((Math.min(value, max) / max) * 8))];
   }).join('');
 }
@@ -26,7 +26,7 @@ function curveLines({ load }: Summary, { width, style }: Page): string[] {
   if (max === 0) return [];
   const room = Math.max(10, Math.min(60, width - 28));
   const activeLine = `    ${style.dim('active ')}  ${style.good(sparkline(active, max, room))}  ${style.dim(`peak ${formatCount(Math.max(0, ...active))}`)}`;
-  // A report without facts knows no plan.
+  // A report that was rebuilt without facts.json has no planned load.
   return planned.some((level) => level > 0) ? [`    ${style.dim('planned')}  ${sparkline(planned, max, room)}`, activeLine] : [activeLine];
 }
 

@@ -1,6 +1,6 @@
-// The table by request, the first that people look for: one line for each named request, those that several groups made
-// again by group below it. What a terminal has no room for is one line; its percentiles cannot be made from those of
-// others, so they stay empty, and summary.json has them.
+// Selects the rows for the table of requests in a terminal summary. A request that several groups made is followed by
+// one row for each group. Requests that do not fit are summed in one row without percentiles, because percentiles
+// cannot be merged.
 
 import type { RequestSummary, Summary } from '../../node/report/summary-types.ts';
 import { plural } from '../../node/report/units.ts';
@@ -17,7 +17,7 @@ const TITLE_LINES = 2;
 /** A narrow terminal drops these columns of the compact summary, starting with the last. It always keeps the request rate. */
 const COMPACT_OPTIONAL: readonly string[] = ['failure rate', 'p50', 'type', 'p99', 'max'];
 
-/** Rows that are not shown, as one. `others` among them stands for several already. */
+/** Sums the hidden rows. One of them can be the summary's "others" row, which already covers `leftOut` requests. */
 function foldedRow(hidden: readonly RequestSummary[], leftOut: number): RequestSummary {
   const sum = (read: (row: RequestSummary) => number): number => hidden.reduce((total, row) => total + read(row), 0);
   const longest = Math.max(...hidden.map(({ max }) => max ?? 0));
@@ -63,7 +63,7 @@ export function compactRequestLines({ requests }: Summary, page: Page, linesMax:
 }
 
 export function requestLines({ requests }: Summary, page: Page): string[] {
-  // Runs of earlier versions have no such field.
+  // Summaries of older versions lack the field.
   if (requests === undefined || requests.rows.length === 0) return [];
   const whole = overallRequests({ requests });
   const isCut = whole.length > ROWS_SHOWN;
@@ -74,7 +74,7 @@ export function requestLines({ requests }: Summary, page: Page): string[] {
   for (const request of shown) {
     rows.push(request);
     const groups = requests.rows.filter(({ group, name, type }) => group !== null && name === request.name && type === request.type);
-    // All groups of a request or none: the missing ones would look like groups that did not ask for it.
+    // Either all groups of a request are shown or none, because a missing group would appear not to have made the request.
     const isWhole = groups.reduce((sum, { count }) => sum + count, 0) === request.count;
     if (groups.length > room || !isWhole) hiddenGroups += groups.length;
     else {

@@ -1,4 +1,4 @@
-// The verdict in a summary: the headline, the reasons, and the main reason with its advice.
+// The verdict in a terminal summary: the headline, the reasons, and the main reason with its hint.
 
 import { clean } from '../../node/base/clean-text.ts';
 import { firstReason } from '../../node/report/first-reason.ts';

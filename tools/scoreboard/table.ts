@@ -1,15 +1,14 @@
-// Tables for summaries: columns as wide as their content, numbers to the right, and a plan for narrow terminals: first
-// the optional columns go (highest `optional` first), then the flexible column is cut with an ellipsis. Lines never
-// exceed the width.
+// Lays out terminal tables, with each column as wide as its content. If a table is too wide, the optional columns are
+// dropped (highest `optional` first), and then the flexible column is truncated with an ellipsis.
 
 import { displayWidth, padLeft, padRight, splitAtWidth, truncate } from './text.ts';
 
 export interface Column {
   readonly title: string;
   readonly align: 'left' | 'right';
-  /** Dropped when the table is too wide; the highest number goes first. Missing = stays. */
+  /** The column is dropped if the table is too wide, starting with the highest number. Columns without it always stay. */
   readonly optional?: number | undefined;
-  /** Cut when nothing is left to drop. */
+  /** The column is truncated once no optional column is left. */
   readonly isFlexible?: boolean;
 }
 
@@ -24,7 +23,7 @@ export interface TableInit {
   readonly indent: number;
   readonly paintTitle: (text: string) => string;
   readonly hasTitles: boolean;
-  /** The flexible column is at least this wide where there is room: for tables that stand below one another. */
+  /** Minimum width of the flexible column if there is room, which aligns tables that follow each other. */
   readonly flexibleWidthMin?: number;
   /** Text that does not fit in the flexible column continues on the next line instead of being truncated. */
   readonly isWrapped?: boolean;
@@ -34,7 +33,7 @@ export type Row = readonly Cell[];
 const GAP = 2;
 const FLEXIBLE_MIN = 8;
 
-/** Columns that stay, and how wide each is. */
+/** The columns that remain, with their widths. */
 type Plan = readonly { readonly index: number; readonly width: number }[];
 
 function layout({ columns, width, indent, hasTitles, flexibleWidthMin = 0 }: TableInit, rows: readonly Row[]): Plan {
@@ -44,7 +43,7 @@ function layout({ columns, width, indent, hasTitles, flexibleWidthMin = 0 }: Tab
       Math.max(hasTitles ? displayWidth(title) : 0, isFlexible ? flexibleWidthMin : 0),
     ),
   );
-  // A column that is empty in every row says nothing.
+  // A column that is empty in every row is omitted.
   const isUsed = (index: number): boolean => columns[index]!.isFlexible === true || rows.some((row) => (row[index]?.text ?? '') !== '');
   let kept = columns.map((_, index) => index).filter(isUsed);
   const total = (): number => kept.reduce((sum, index) => sum + natural[index]! + GAP, indent - GAP);
@@ -65,7 +64,7 @@ function renderRow(init: TableInit, plan: Plan, cellAt: (index: number) => Cell)
   const parts = plan.map(({ index, width }, position) => {
     const { text, paint = (same: string) => same } = cellAt(index);
     const cut = truncate(text, width);
-    // Painted text is measured without its colour codes; the last column needs no padding.
+    // Color codes do not count toward the width. The last column needs no padding.
     if (init.columns[index]!.align === 'right') return padLeft(paint(cut), width);
     return position === plan.length - 1 ? paint(cut) : padRight(paint(cut), width);
   });
@@ -82,7 +81,7 @@ function renderWrappedRow(init: TableInit, plan: Plan, row: Row): string[] {
   );
 }
 
-/** Several tables with the same columns in the same places, so that the eye can run down over all of them. */
+/** Renders several tables with a shared layout, so that their columns line up. */
 export function renderTables(init: TableInit, tables: readonly (readonly Row[])[]): string[][] {
   const plan = layout(init, tables.flat());
   const titles = init.hasTitles ? [renderRow(init, plan, (index) => ({ text: init.columns[index]!.title, paint: init.paintTitle }))] : [];

@@ -1,7 +1,7 @@
-// Text measured and cut as a terminal shows it: colour codes take no room, wide characters take two columns.
+// Measures, truncates and wraps text by terminal columns. Color codes have no width, and wide characters take two columns.
 
 const ESCAPE = /\u001b\[[0-9;]*m/g;
-/** East Asian wide and emoji blocks, roughly; a wrong guess costs one column, never a line. */
+/** An approximation of the East Asian wide and emoji blocks. A wrong match shifts a line by only one column. */
 const WIDE =
   /[\u1100-\u115f\u2e80-\u303e\u3041-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{1f300}-\u{1faff}\u{20000}-\u{3fffd}]/u;
 const COMBINING = /\p{Mn}|\u200b|\u200d|\ufe0f/u;
@@ -10,14 +10,14 @@ const widthOf = (character: string): number => (COMBINING.test(character) ? 0 : 
 
 export const withoutColor = (text: string): string => text.replace(ESCAPE, '');
 
-/** Columns that `text` takes, colour codes left out. */
+/** Returns the number of columns that `text` takes, without its color codes. */
 export function displayWidth(text: string): number {
   let width = 0;
   for (const character of withoutColor(text)) width += widthOf(character);
   return width;
 }
 
-/** Uncoloured text cut to `width` columns, with an ellipsis when something was cut. */
+/** Truncates uncolored text to `width` columns, ending with an ellipsis if anything was removed. */
 export function truncate(text: string, width: number): string {
   if (displayWidth(text) <= width) return text;
   if (width <= 0) return '';
@@ -35,7 +35,7 @@ export function truncate(text: string, width: number): string {
 export const padRight = (text: string, width: number): string => text + ' '.repeat(Math.max(0, width - displayWidth(text)));
 export const padLeft = (text: string, width: number): string => ' '.repeat(Math.max(0, width - displayWidth(text))) + text;
 
-/** `left` and `right` at both ends of a line; the right one gives way when there is no room. */
+/** Places `left` and `right` at the two ends of a line. `right` is dropped if it does not fit. */
 export function spread(left: string, right: string, width: number): string {
   const room = width - displayWidth(left) - displayWidth(right);
   return room >= 2 ? left + ' '.repeat(room) + right : left;
@@ -52,7 +52,7 @@ function fill(parts: readonly string[], separator: string, width: number): strin
   return lines.map((line) => truncate(line, width));
 }
 
-/** Words broken into lines of at most `width` columns. */
+/** Wraps text at spaces into lines of at most `width` columns. */
 export const wrap = (text: string, width: number): string[] => fill(text.split(' '), ' ', width);
 
 /** Items separated by dots, in lines of at most `width` columns. An item is never split over two lines. */

@@ -1,5 +1,6 @@
-// Puts the analysis of a run together (types.ts) from its folded windows, what metric sources had, and what people marked.
-// It shows the time from T0 to the end of the load: what lies outside is a swarm that formed, or a clock that was off.
+// Builds the analysis of a run (types.ts) from its aggregate, the data of metric sources, and user annotations. It
+// covers the time from T0 to the end of the load. Data outside that range comes from swarm formation or from a wrong
+// clock.
 
 import { select } from '../aggregate-read.ts';
 import { valueAtPercentile } from '../histogram.ts';
@@ -19,9 +20,9 @@ import { qualityOf } from './quality.ts';
 import type { Analysis, Marker, Reproduction, SourceReading, Spectrum } from './types.ts';
 
 export interface AnalyzedRun extends ReadRun {
-  /** From the curve that was kept; null where none was. */
+  /** Reads the stored curve of planned load; null if none was stored. */
   readonly plannedAt: PlannedAt | null;
-  /** From T0 until the last endpoint had left. */
+  /** The period from T0 until the last endpoint had left. */
   readonly stretch: Stretch;
   readonly types: readonly TypeMetrics[];
   readonly requests?: RequestMedians | undefined;
@@ -32,7 +33,7 @@ export interface AnalyzedRun extends ReadRun {
   readonly targets?: readonly string[];
 }
 
-/** Tenths, then eight steps to each further nine, for as long as there is a sample beyond. */
+/** Returns the deciles, and then eight steps for each additional nine for as long as a sample lies beyond it. */
 function percentilesFor(count: number): number[] {
   const percentiles = [0, 1, 5, 10, 20, 30, 40, 50, 60, 70, 75, 80, 85, 90];
   for (let scale = 1; scale * count >= 10; scale /= 10) {
@@ -42,11 +43,11 @@ function percentilesFor(count: number): number[] {
   return [...percentiles, 100];
 }
 
-/** Each as a whole, without its lines by tag. */
+/** Returns the overall series of each metric, without those by tag. */
 const metricsOf = ({ categories }: Summary): MetricSummary[] =>
   categories.flatMap(({ metrics }) => metrics).filter(({ tags }) => Object.keys(tags).length === 0);
 
-/** The main latency of a phone is its registration, which not all have; that of its calls matters as much. */
+/** The main latency of a phone is its registration, which not every phone performs. Call setup matters as much, so it is included too. */
 function heatMetrics({ types, summary }: AnalyzedRun): string[] {
   const setups = metricsOf(summary).flatMap(({ metric }) => (metric.endsWith('_call_setup') ? metric : []));
   return [...new Set([...latencyMetrics(types), ...setups])];

@@ -1,6 +1,6 @@
-// Which figures are watched for changes, and how much of a change is worth a word. What a metric is follows from its unit
-// and name, so a new endpoint type needs nothing here. Only seconds under load are read: a run's first and last are part
-// empty.
+// Selects the series that change detection watches, and the smallest relevant change of each. Metrics are classified by
+// unit and name, so a new endpoint type needs no change here. Only whole seconds under load are read, because the first
+// and last second of a run are partly empty.
 
 import { betterOf } from '../direction.ts';
 import type { MetricUnit } from '../stats-types.ts';
@@ -13,22 +13,22 @@ type Group = TimelineReport['groups'][number];
 type Levels = Omit<TimelineMetric, 'kind' | 'perS'>;
 export type Times = Pick<TimelineReport, 'atMs' | 'stepMs'>;
 
-/** What is read of a summary. */
+/** The parts of a summary that change detection reads. */
 export type ChangedRun = Pick<Summary, 'categories' | 'events'> & { readonly run: Pick<Summary['run'], 'durationMs'> };
 
 export interface Figure extends Pick<Change, 'aspect' | 'what' | 'unit'> {
   readonly better: 'less' | 'more';
   readonly isCount: boolean;
-  /** Where it is more than that of the unit. */
+  /** Overrides the minimum difference of the unit. */
   readonly differenceMin?: number | undefined;
-  /** Points of the timeline that have a reading, and their readings. */
+  /** The timeline points that have a value, and those values. */
   readonly points: readonly number[];
   readonly values: readonly number[];
-  /** Of counts: columns of the timeline that they are meant to follow, the group's planned endpoints first. */
+  /** For counts, the timeline columns that they are expected to follow. The first is the group's planned endpoints. */
   readonly drivers: readonly (readonly number[])[];
 }
 
-/** Smaller differences are felt by nobody, however certain they are. */
+/** Smaller differences do not matter in practice, even if they are statistically significant. */
 export const DIFFERENCE_MIN: Readonly<Record<MetricUnit, number>> = {
   ms: 1,
   percent: 0.005,
@@ -39,20 +39,20 @@ export const DIFFERENCE_MIN: Readonly<Record<MetricUnit, number>> = {
   usd: 1,
 };
 
-/** Measured in whole packets: a packet time sooner, or a few packets fewer in a reading, is chance. */
+/** These metrics are measured in whole packets, so a difference of one packet time, or of a few packets per sample, is noise. */
 const COARSE = [
   { metrics: /rtp_first_packet$/, differenceMin: 20 },
   { metrics: /rtp_bitrate$/, differenceMin: 0.05 },
 ];
 
-/** The generator's own, what the scenario sets, and the parts of a request's duration. */
+/** Excludes the generator's own metrics, durations that the scenario sets, and the phases of a request. */
 const UNWATCHED = /^(ep_start_lateness|swarm_time_error|browser_start|http_req_(blocked|service|waiting))$|_(session|call)_duration$/;
 const ANSWERS = /^(http|hls)_req_duration$/;
 const RECEIVED = /_(packets|msgs)_received$/;
 
 export interface Watched extends MetricSummary, Pick<Figure, 'better'> {}
 
-/** Trends and rates that tell of the target, and of which it is known which way is better. */
+/** Returns the trends and rates that describe the target and have a known better direction. */
 export const watchedMetrics = ({ categories }: ChangedRun): Watched[] =>
   categories
     .flatMap(({ metrics }) => metrics)
@@ -63,7 +63,7 @@ export const watchedMetrics = ({ categories }: ChangedRun): Watched[] =>
     });
 
 export const isThroughput = (metric: string): boolean => ANSWERS.test(metric) || RECEIVED.test(metric);
-export const throughputName = (metric: string): string => `${metric.replace('_req_duration', ' answers')}/s`;
+export const throughputName = (metric: string): string => `${metric.replace('_req_duration', ' responses')}/s`;
 export const plannedOf = ({ planned, owned }: Group): readonly number[] => planned ?? owned;
 
 const added = (columns: readonly (readonly number[])[]): number[] =>
@@ -94,7 +94,7 @@ export function requestFigures(summary: ChangedRun, medians: RequestMedians): Fi
   );
 }
 
-/** One at a time: together they are as big as the timeline. */
+/** Yields the series one at a time, because together they are as large as the timeline. */
 export function* figuresOf(summary: ChangedRun, timeline: TimelineReport, isLoadUnknown: boolean): Generator<Figure> {
   const { groups, metrics, causes = [] } = timeline;
   const watched = new Map(watchedMetrics(summary).map((each) => [each.metric, each]));
@@ -103,19 +103,19 @@ export function* figuresOf(summary: ChangedRun, timeline: TimelineReport, isLoad
   for (const load of groups) {
     const { group } = load;
     const planned = plannedOf(load);
-    // Counts fall with the share of the load that the windows show.
+    // If windows are missing, counts fall in proportion to the load that the remaining windows cover.
     const levels = isLoadUnknown ? [planned, load.owned] : [planned];
     const count = (name: string, column: Column, points: readonly number[]) =>
       ({ what: `${name} of ${group}`, unit: 'count', isCount: true, points, values: points.map((point) => column[point] ?? 0) }) as const;
     const errors = added(causes.filter((each) => each.side === 'target' && each.group === group).map(({ perS }) => perS));
     if (errors.length > 0) yield { ...count('errors/s', errors, loaded), aspect: 'errors', better: 'less', drivers: levels };
-    // While the plan jumps, nobody can say how much was due in a second.
+    // While the planned load jumps, the expected count per second is unknown.
     const settled = loaded.filter((point) => Math.abs((planned[point + 1] ?? 0) - (planned[point - 1] ?? 0)) < planned[point]! / 2);
     for (const column of metrics.filter((each) => each.group === group)) {
       const metric = watched.get(column.metric);
       if (metric !== undefined) yield* levelFigures(column, metric, loaded);
       if (!isThroughput(column.metric)) continue;
-      // What is received may have been sent by any group.
+      // Received data can come from any group.
       const drivers = [...levels, load.started, ...(RECEIVED.test(column.metric) ? [everybody] : [])];
       yield { ...count(throughputName(column.metric), column.perS, settled), aspect: 'throughput', better: 'more', drivers };
     }

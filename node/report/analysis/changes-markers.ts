@@ -1,16 +1,16 @@
-// What happened during a run, to be named beside a change: the corners of the planned load, found in its curve by Douglas
-// and Peucker's simplification, and the run's own events. Nearness in time is all that is claimed, not cause.
+// Finds the events to show next to a change: the run's own events, and the corners of the planned load curve
+// (Douglas-Peucker simplification). An event is only reported as near in time, not as the cause.
 
 import type { TimelineReport } from '../summary-types.ts';
 import { formatCount } from '../units.ts';
 import type { ChangedRun } from './changes-figures.ts';
 import type { Marker } from './types.ts';
 
-/** A curve with more corners is a wave or random arrivals, and one of them would be near everything. */
+/** A curve with more corners is a wave or random arrivals, and some corner would be near every change. */
 const CORNERS_MAX = 40;
-/** An effect may take this long to show. */
+/** Maximum delay between an event and its effect. */
 const LAG_MS_MAX = 30_000;
-/** A fault or a loss is the likelier cause, also when a step of the ramp is somewhat nearer. */
+/** Distance penalty for ramp steps. A fault or a node loss is the likelier cause, even if a ramp step is somewhat nearer. */
 const RAMP_FARTHER_MS = 10_000;
 
 function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance: number): number[] {
@@ -28,7 +28,7 @@ function cornersOf(levels: readonly number[], atMs: readonly number[], tolerance
   return corners;
 }
 
-/** A curve that keeps turning is of random arrivals, and scatters as a Poisson count does. */
+/** A curve that changes direction often comes from random arrivals, and has the variance of a Poisson count. */
 function toleranceOf(levels: readonly number[]): number {
   const ways = levels.slice(1).flatMap((level, index) => Math.sign(level - levels[index]!) || []);
   const turns = ways.slice(1).filter((way, index) => way !== ways[index]).length;
@@ -36,9 +36,9 @@ function toleranceOf(levels: readonly number[]): number {
   return Math.max(1, peak / 50, turns > Math.max(4, levels.length / 20) ? 3 * Math.sqrt(peak) : 0);
 }
 
-/** The steps of the ramp, in order. */
+/** Returns the steps of the load ramp in time order. */
 export function markersOf({ run }: ChangedRun, { atMs, stepMs, groups }: TimelineReport): Marker[] {
-  // The curve that was kept ends with zero, which pulls the last point down.
+  // The stored curve ends with zero, which lowers the last point.
   const isUnderLoad = (_: number, point: number): boolean => atMs[point]! >= 0 && atMs[point]! + 2 * stepMs <= run.durationMs;
   const times = atMs.filter(isUnderLoad);
   const markers = groups.flatMap(({ group, planned = [] }) => {
@@ -52,20 +52,20 @@ export function markersOf({ run }: ChangedRun, { atMs, stepMs, groups }: Timelin
       const marker = (does: string): Marker => ({ atMs: times[corner]! + stepMs / 2, kind: 'ramp', text: `the load of ${group} ${does}` });
       if (Math.abs(to - from) > tolerance)
         return marker(`${to > from ? 'rises' : 'falls'} from ${formatCount(from)} to ${formatCount(to)}`);
-      // A jump is one event.
+      // A jump counts as one event.
       return corner - (corners[index - 1] ?? corner) > 2 ? marker(`holds at ${formatCount(to)}`) : [];
     });
   });
   return markers.sort((left, right) => left.atMs - right.atMs);
 }
 
-/** At the moment at which they happened, which is before they were noted. A crossed threshold is an effect. */
+/** Places each event at the time it happened, which can be before it was recorded. Threshold events are effects, so they are excluded. */
 export const eventMarkers = (events: ChangedRun['events']): Marker[] =>
   events
     .filter(({ atMs, kind }) => atMs >= 0 && kind !== 'threshold' && kind !== 'phase')
     .map(({ atMs, kind = 'event', text, spans }) => ({ atMs: atMs - (spans?.[0]?.agoMs ?? 0), kind, text }));
 
-/** `blurMs`: how far off `atMs` may be. What came after the change counts as three times as far. */
+/** `blurMs` is the uncertainty of `atMs`. An event after the change counts as three times as far away. */
 export function nearestMarker(markers: readonly Marker[], atMs: number, blurMs: number): Marker | null {
   const distance = (marker: Marker): number =>
     Math.max(atMs - marker.atMs, 3 * (marker.atMs - atMs)) + (marker.kind === 'ramp' ? RAMP_FARTHER_MS : 0);

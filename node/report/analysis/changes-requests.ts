@@ -1,6 +1,6 @@
-// The median latency of each request over time: one that is rare, or quicker than the rest, can become five times slower
-// without moving its group. No aggregate or checkpoint keeps this, so it is gathered while windows are read, and given
-// up in a large run.
+// Tracks the median latency of each request over time. A rare or fast request can become five times slower without
+// affecting the median of its group. Neither the aggregate nor a checkpoint has this data, so it is collected while
+// windows are read, and abandoned in a large run.
 
 import { valueAtPercentile } from '../histogram.ts';
 import { requestName, requestRules } from '../request-tally.ts';
@@ -9,9 +9,9 @@ import type { TimelineMetric, TimelineReport } from '../summary-types.ts';
 import { addToTimeline, createTimeline, packTimeline, type Timeline } from '../timeline.ts';
 import { readTrend } from '../timeline-merged.ts';
 
-/** Each costs a histogram a point. The first that are seen count. */
+/** Each request costs one histogram per timeline point. The first requests that appear are the ones tracked. */
 export const REQUESTS_WATCHED_MAX = 50;
-/** Windows in another order than that of time would leave every histogram open. */
+/** Windows that are not in time order would otherwise leave every histogram uncompressed. */
 const PACK_EVERY_WINDOWS = 256;
 
 export interface RequestMedians extends Pick<TimelineReport, 'atMs' | 'stepMs'> {
@@ -20,7 +20,7 @@ export interface RequestMedians extends Pick<TimelineReport, 'atMs' | 'stepMs'> 
 
 export interface RequestWatch {
   onWindow(node: string, window: Window): void;
-  /** Undefined when it was given up. */
+  /** Returns undefined if tracking was abandoned. */
   finish(t0SwarmMs: number): RequestMedians | undefined;
 }
 

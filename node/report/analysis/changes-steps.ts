@@ -1,11 +1,11 @@
-// Where a series by the second goes from one level to another. Seeded binary segmentation (Kovács, Li, Bühlmann, Munk
-// 2023) proposes cuts in n log n, short incidents in long runs among them. Then the weakest cut is taken back until each
-// stands out of the noise on its two sides. Seconds resemble their neighbours, so that noise is taken as AR(1), and a
-// stretch counts for fewer readings than it has. Whether a step is big enough to matter is the caller's.
+// Detects level shifts in a per-second series. Seeded binary segmentation (Kovács, Li, Bühlmann and Munk 2023) proposes
+// change points in O(n log n), including short incidents in long runs. The weakest point is then removed until each
+// remaining one is significant against the noise on both sides. The noise is modeled as AR(1), which reduces the
+// effective sample size; the caller decides whether a shift is large enough to matter.
 
 import { median } from '../numbers.ts';
 
-/** Indices: the level of [from, at) against that of [at, to). */
+/** A level shift between the index ranges [from, at) and [at, to). */
 export interface Step {
   readonly from: number;
   readonly at: number;
@@ -13,24 +13,24 @@ export interface Step {
 }
 
 export interface StepRule {
-  /** Points that make a level. Above one, shorter spikes are clipped. */
+  /** Minimum number of points in a level. If it is above one, shorter spikes are clipped. */
   readonly lengthMin: number;
-  /** The least deviation of a point: in a flat series anything would stand out. */
+  /** Lower bound of the noise. Without it, any deviation in a flat series would be significant. */
   readonly noiseMin: number;
 }
 
-/** Standard errors. High, because the best of thousands of places in hundreds of columns is tested. */
+/** Minimum score in standard errors. It is high because the best of thousands of positions in hundreds of columns is tested. */
 const SCORE_MIN = 6;
 const CUTS_MAX = 24;
-/** Points on either side by which a cut is judged. */
+/** Maximum number of points on each side that are used to score a change point. */
 const SIDE_MAX = 120;
 const CORRELATION_MAX = 0.95;
 
-/** The deviation of one value, from the median distance of neighbours: steps and spikes do not move it. */
+/** Estimates the standard deviation from the median difference between neighbors, which is robust against shifts and spikes. */
 export const roughness = (values: readonly number[]): number =>
   median(values.slice(1).map((value, index) => Math.abs(value - values[index]!))) / (0.6745 * Math.SQRT2);
 
-/** Hampel's filter over five points, which leaves edges where they are. */
+/** A Hampel filter over five points, which preserves edges. */
 const clipped = (values: readonly number[], reach: number): number[] =>
   values.map((value, index) => {
     const from = Math.max(0, Math.min(index - 2, values.length - 5));
@@ -41,7 +41,7 @@ const clipped = (values: readonly number[], reach: number): number[] =>
     return Math.max(middle - reach, Math.min(middle + reach, value));
   });
 
-/** `gain`: the sum of squares that the cut explains. */
+/** `gain` is the sum of squares that the change point explains. */
 function bestCut(sums: Float64Array, from: number, to: number, lengthMin: number): Step & { gain: number } {
   const level = (sums[to]! - sums[from]!) / (to - from);
   let best = from;
@@ -68,7 +68,7 @@ function proposedCuts(sums: Float64Array, noise: number, lengthMin: number): num
   const cuts: number[] = [];
   for (const cut of found.sort((left, right) => right.gain - left.gain)) {
     if (cuts.length === CUTS_MAX) break;
-    // What is left of an interval that has been cut may hold the other end of a short incident.
+    // The remainder of an interval that was already split can contain the other end of a short incident.
     const ends = [cut.from, ...cuts.filter((at) => at > cut.from && at < cut.to), cut.to];
     const [best] = ends
       .slice(1)
@@ -80,7 +80,7 @@ function proposedCuts(sums: Float64Array, noise: number, lengthMin: number): num
   return cuts;
 }
 
-/** The difference of the two levels in standard errors. */
+/** Returns the difference between the two levels in standard errors. */
 function scoreOf(values: readonly number[], sums: Float64Array, { from, at, to }: Step, noise: number): number {
   const before = (sums[at]! - sums[from]!) / (at - from);
   const after = (sums[to]! - sums[at]!) / (to - at);
@@ -93,14 +93,14 @@ function scoreOf(values: readonly number[], sums: Float64Array, { from, at, to }
     last = residual;
   }
   const seen = squares < 1e-12 ? 0 : Math.max(0, products / squares);
-  // Each fitted level hides (1 + 3 r) / n of the correlation (Kendall 1954).
+  // Each fitted level biases the correlation downward by (1 + 3 r) / n (Kendall 1954).
   const correlation = Math.min(CORRELATION_MAX, seen + (2 * (1 + 3 * seen)) / (to - from));
   const readings = (length: number): number => Math.max(1, (length * (1 - correlation)) / (1 + correlation));
   const variance = Math.max(noise * noise, squares / Math.max(1, to - from - 2));
   return Math.abs(after - before) / Math.sqrt(variance * (1 / readings(at - from) + 1 / readings(to - at)));
 }
 
-/** In order. `series` is on a scale on which its noise does not depend on its level. */
+/** Returns the shifts in order. `series` must be variance-stabilized, so that its noise does not depend on its level. */
 export function stepsOf(series: readonly number[], { lengthMin, noiseMin }: StepRule): Step[] {
   const noise = Math.max(noiseMin, roughness(series));
   const values = lengthMin > 1 ? clipped(series, 3 * noise) : series;

@@ -1,6 +1,6 @@
-// The three biggest changes within a run. Of the steps in its figures (changes-steps.ts) those are left that are big enough
-// to be felt and that the plan does not explain. One incident moves many figures, and moves them back: it is told once, by
-// the figure that it moved most.
+// Finds the three biggest changes within a run. Of the level shifts in its series (change-points.ts), it keeps those
+// that are large enough to matter and that the planned load does not explain. An incident shifts many series and later
+// shifts them back; it is reported once, for the series that changed most.
 
 import { mean, median } from '../numbers.ts';
 import type { TimelineReport } from '../summary-types.ts';
@@ -18,21 +18,24 @@ const RAMP_POINTS = 10;
 /** Sizes are logarithms of ratios. */
 const SIZE_MIN = Math.log(1.1);
 const DRIFT_SIZE_MIN = Math.log(1.5);
-/** Changes closer than this are of one incident. */
+/** Changes that are closer than this belong to the same incident. */
 const BLUR_MS = 5000;
 
-/** Indices are of the figure's readings. */
+/** The indexes refer to the values of the series. */
 interface Move {
   readonly at: number;
   readonly before: number;
   after: number;
-  /** Later steps of the same incident. */
+  /** Later shifts of the same incident. */
   readonly sequels: number[];
   back?: number;
   readonly isGradual?: true;
 }
 
-/** Signed. Shares count by their bad part and scores by their distance from the best: 99 % to 90 % is tenfold. */
+/**
+ * Returns the signed size of a change. Rates are measured by their failing part and scores by their distance from the
+ * best value, so 99 % to 90 % is tenfold.
+ */
 function sizeOf({ unit, better, differenceMin }: Figure, before: number, after: number): number {
   const least = DIFFERENCE_MIN[unit];
   if (Math.abs(after - before) < (differenceMin ?? least)) return 0;
@@ -41,19 +44,19 @@ function sizeOf({ unit, better, differenceMin }: Figure, before: number, after: 
   return Math.log((Math.max(0, best - before) + least) / (Math.max(0, best - after) + least));
 }
 
-/** On the scale that evens out the noise: roots of counts, angles of shares, logarithms of the rest. */
+/** Applies a variance-stabilizing transformation: the square root for counts, the arcsine for rates, and the logarithm otherwise. */
 function stepsIn({ aspect, unit, isCount, points, values, drivers: [planned = []] }: Figure, stepS: number): Step[] {
   if (aspect === 'throughput') {
     const usual = mean(points.map((point) => planned[point]!));
     const roots = values.map((value, index) => Math.sqrt((value * stepS * usual) / planned[points[index]!]!));
     return stepsOf(roots, { lengthMin: 3, noiseMin: 0.25 }).map(({ from, at, to }) => {
-      // On a ramp, levels further from the step are those of another load.
+      // On a ramp, points further from the shift belong to a different load.
       const reach = new Set(points.slice(from, to).map((point) => planned[point])).size > 1 ? RAMP_POINTS : to - from;
       return { from: Math.max(from, at - reach), at, to: Math.min(to, at + reach) };
     });
   }
   if (isCount) {
-    // One second of errors is an incident. The root of a Poisson count deviates by a half.
+    // A single second of errors is an incident. The square root of a Poisson count has a standard deviation of 0.5.
     const roots = values.map((value) => Math.sqrt(value * stepS));
     return stepsOf(roots, { lengthMin: 1, noiseMin: 0.5 });
   }
@@ -62,7 +65,7 @@ function stepsIn({ aspect, unit, isCount, points, values, drivers: [planned = []
   return stepsOf(scaled, { lengthMin: 3, noiseMin: 0.01 });
 }
 
-/** Whether the load moved the same way, and at least half as far. */
+/** Returns true if the load changed in the same direction and at least half as much. */
 const followsPlan = ({ drivers, points }: Figure, { from, at, to }: Step, size: number): boolean =>
   drivers.some((driver) => {
     const level = (first: number, end: number): number => median(points.slice(first, end).map((point) => driver[point]!));
@@ -84,13 +87,13 @@ function movesOf(figure: Figure, stepS: number): Move[] {
   return moves;
 }
 
-/** Takes a step as part of an earlier move: its second half, or its way back. */
+/** Merges a shift into an earlier change if it continues or reverses that change. */
 function maybeContinue(figure: Figure, move: Move, at: number, size: number, after: number): boolean {
   const whole = sizeOf(figure, move.before, move.after);
   const shareLeft =
     figure.unit === 'percent' ? (after - move.before) / (move.after - move.before) : sizeOf(figure, move.before, after) / whole;
   const isOnward = size * whole > 0;
-  // Getting worse is news also where it was as bad before, while caches were cold.
+  // A deterioration is reported even if the level was equally bad earlier, for example while caches were cold.
   if (isOnward ? at - move.at > 3 : shareLeft < -0.5 || size > 0 === (figure.better === 'less')) return false;
   move.sequels.push(at);
   if (isOnward) move.after = after;
@@ -98,7 +101,10 @@ function maybeContinue(figure: Figure, move: Move, at: number, size: number, aft
   return true;
 }
 
-/** A leak or a filling queue has no step: the worst tenth of the run against the first, from where it left that level. */
+/**
+ * Detects a gradual change, such as a leak or a growing queue. It compares the worst tenth of the run with the first,
+ * and dates the change from where the series left its initial level.
+ */
 function driftOf(figure: Figure): Move[] {
   const { values, better, isCount } = figure;
   const length = Math.max(10, Math.floor(values.length / 10));
@@ -133,7 +139,7 @@ function findingsOf(figure: Figure, { atMs, stepMs }: Times): Finding[] {
     const until = back === undefined ? {} : { untilMs: timeOf(back) };
     return {
       change: { atMs: timeOf(at), aspect, what: isGradual ? `${what} (gradually)` : what, unit, before, after, isWorse, ...until },
-      // Refusals are quick: an incident is told by what got worse.
+      // Rejected requests are fast, so an incident is reported by what got worse instead of what improved.
       weight: Math.abs(sizeOf(figure, before, after)) * (isWorse ? 1 : 0.25),
       momentsMs: [at, ...sequels].map(timeOf),
       isGradual,
@@ -143,11 +149,11 @@ function findingsOf(figure: Figure, { atMs, stepMs }: Times): Finding[] {
 
 interface ChangesOptions {
   readonly requests?: RequestMedians | undefined;
-  /** Windows are missing or at a wrong time, while their load may have run. */
+  /** Windows are missing or have wrong times, although their load may have run. */
   readonly isLoadUnknown?: boolean;
 }
 
-/** The biggest first. `markers`: what happened beside the summary's events. */
+/** Returns the biggest change first. `markers` are events in addition to those of the summary. */
 export function changesOf(
   summary: ChangedRun,
   timeline: TimelineReport,
@@ -159,7 +165,7 @@ export function changesOf(
   const beginnings = [...eventMarkers(summary.events.filter(({ spans }) => spans?.[0]?.is !== 'end')), ...markers];
   const nearestTo = ({ change }: Finding): Marker | null => {
     const atMs = change.atMs + timeline.stepMs / 2;
-    // Media are judged every five seconds: a short fault is over before its damage shows.
+    // Media quality is scored every five seconds, so a short fault can end before its effect appears.
     return (change.isWorse ? nearestMarker(beginnings, atMs, blurMs) : null) ?? nearestMarker(events, atMs, 2 * timeline.stepMs);
   };
   const beginsWith = (one: Finding, other: Finding): boolean => other.momentsMs.some((atMs) => Math.abs(atMs - one.change.atMs) <= blurMs);
@@ -173,7 +179,7 @@ export function changesOf(
   const findings: Finding[] = [];
   for (const figure of figuresOf(summary, timeline, isLoadUnknown)) findings.push(...findingsOf(figure, timeline));
   const ofRequests = requests === undefined ? [] : requestFigures(summary, requests).flatMap((figure) => findingsOf(figure, requests));
-  // What moved a whole group is not blamed on one of its requests.
+  // A change in a whole group is not attributed to one of its requests.
   findings.push(...ofRequests.filter((finding) => !findings.some((other) => isSameIncident(finding, other))));
   const told: Finding[] = [];
   for (const finding of findings.sort((left, right) => right.weight - left.weight))

@@ -1,6 +1,6 @@
-// What the analysis takes from each window as it passes, because the aggregate does not keep it: who had the errors and
-// poor media, in which meetings, and how the generator fared by the second. Sums, extremes and unions only, so order does
-// not show.
+// Collects the data that the analysis needs from each window and that the aggregate does not keep: the nodes, groups
+// and meetings with errors or poor media, and the generator's health per second. It uses only sums, extremes and
+// unions, so the order of windows does not matter.
 
 import type { Aggregate } from '../aggregate.ts';
 import { meetingsOfRow, type ScoredMedia, SESSION_ROW, scoresOfRow } from '../session-rows.ts';
@@ -11,15 +11,15 @@ import type { FailureRow, Failures, OutsideSeries, TaintedStretch } from './type
 
 export interface Details {
   readonly errorsByNode: Map<string, { target: number; generator: number }>;
-  /** A bit for each meeting in which it had an error. */
+  /** One bit for each meeting in which the node or group had an error. */
   readonly hitByNode: Map<string, bigint>;
   readonly hitByGroup: Map<string, bigint>;
-  /** The same of poor media. */
+  /** The same for poor media. */
   readonly poorByNode: Map<string, bigint>;
   readonly poorByGroup: Map<string, bigint>;
-  /** By `lowestKey`: the lowest poor score, and the start of the first window that had it. */
+  /** The lowest poor score and the start of the first window that had it, keyed by `lowestKey`. */
   readonly lowest: Map<string, { readonly score: number; readonly startMs: number }>;
-  /** By swarm second: the highest of each of HEALTH. */
+  /** The maximum of each value in HEALTH, keyed by second of swarm time. */
   readonly health: Map<number, number[]>;
 }
 
@@ -76,7 +76,7 @@ export function addDetails(details: Details, node: string, window: Window): void
   health.set(second, highest);
 }
 
-/** Names for people, sorted. */
+/** Returns the sorted display names of the given nodes. */
 export function namesOf({ nodes }: Summary, ids: ReadonlySet<string>): string[] {
   return nodes.flatMap(({ node, name }) => (ids.has(node) ? name : [])).sort();
 }
@@ -101,7 +101,7 @@ export function failuresOf({ nodes, load }: Summary, { errors }: Aggregate, { er
   };
 }
 
-/** `keys`: points of the timeline. */
+/** `keys` are the points of the timeline. */
 export function generatorOf({ health }: Details, keys: readonly number[], stepS: number, atMs: readonly number[]): OutsideSeries[] {
   const byPoint = Map.groupBy(health, ([second]) => Math.floor(second / stepS));
   return HEALTH.map(({ name, unit }, index) => {
@@ -110,7 +110,7 @@ export function generatorOf({ health }: Details, keys: readonly number[], stepS:
   });
 }
 
-/** Items in rows whose neighbours are at most `apart`, ascending. */
+/** Sorts the items and groups them into clusters in which neighbors are at most `apart` from each other. */
 export function rowsOf<T>(items: readonly T[], placeOf: (item: T) => number, apart: number): { from: number; to: number; items: T[] }[] {
   const rows: { from: number; to: number; items: T[] }[] = [];
   for (const item of items.toSorted((left, right) => placeOf(left) - placeOf(right))) {

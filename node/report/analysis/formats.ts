@@ -1,5 +1,5 @@
-// A run over time for other tools, line by line: CSV (RFC 4180) for spreadsheets, and HdrHistogram's interval log, version
-// 1.3, with a tag for each trend and group. Compression comes from outside.
+// Exports a run's timeline line by line: as CSV (RFC 4180) for spreadsheets, and as an HdrHistogram interval log
+// (version 1.3) with one tag for each trend and group. The caller supplies the compression function.
 
 import { csvField } from '../../base/csv-field.ts';
 import { METRIC } from '../builtin-metrics.ts';
@@ -12,7 +12,7 @@ import type { Analysis } from './types.ts';
 const FIGURES = ['perS', 'p50', 'p95', 'p99', 'max', 'share', 'level'] as const;
 type Columns = { readonly metric: string; readonly group: string } & Partial<Record<(typeof FIGURES)[number], readonly (number | null)[]>>;
 
-/** A row for each point, metric and group that has a figure. */
+/** Yields one row for each combination of point, metric and group that has a value. */
 export function* csvLines({ timeline, tainted }: Analysis): Generator<string> {
   const all: Columns[] = [
     ...timeline.groups.flatMap(({ group, active, planned = [] }) => [
@@ -47,7 +47,7 @@ function wrapped(deflated: Uint8Array): string {
   return btoa(Array.from(joinBytes([new Uint8Array(head.buffer), deflated]), (byte) => String.fromCharCode(byte)).join(''));
 }
 
-/** `deflate`: zlib's format (RFC 1950). */
+/** `deflate` must produce the zlib format (RFC 1950). */
 export function* hlogLines(
   { summary, aggregate, t0SwarmMs, stretch }: AnalyzedRun,
   deflate: (bytes: Uint8Array) => Uint8Array,
@@ -68,7 +68,7 @@ export function* hlogLines(
       if (histogram === null) continue;
       const tag = rollup.replace('\u001f', '/').replaceAll(/[\s,=%]/g, encodeURIComponent);
       const figures = [(key - first) * stepS, stepS, histogram.maxUnits / UNITS_PER_VALUE].map((figure) => figure.toFixed(3));
-      // Other tools know no layers.
+      // Other tools do not support histogram layers.
       yield [`Tag=${tag}`, ...figures, wrapped(deflate(encode({ ...histogram, layers: null })))].join(',');
     }
   }

@@ -1,7 +1,6 @@
-// The meetings that fared worst: by the time in which somebody had errors, plus the time in which somebody had poor media.
-// The latter counts once more for each point by which the meeting's lowest score was below poor, so that of two meetings
-// that were poor throughout the worse comes first. Windows do not say which error hit a meeting (session-rows.ts), so
-// causes are those of its groups at that time.
+// Ranks meetings by the time with errors plus the time with poor media. The poor-media time is weighted by how far the
+// lowest score fell below the limit, so the worse of two meetings that were poor throughout ranks first. Windows do not
+// record which error affected a meeting (session-rows.ts), so the causes shown are those of its groups at that time.
 
 import { type MeetingBits, POOR_BELOW } from '../session-rows.ts';
 import type { Summary, TimelineReport } from '../summary-types.ts';
@@ -15,7 +14,7 @@ const SPANS_MAX = 20;
 interface MeetingFacts {
   readonly summary: Summary;
   readonly timeline: TimelineReport;
-  /** One for each point of the timeline. */
+  /** One entry for each point of the timeline. */
   readonly points: readonly (MeetingBits | undefined)[];
   readonly details: Details;
   readonly t0SwarmMs: number;
@@ -30,7 +29,7 @@ const isIn = (meeting: number, bits = 0n): boolean => (bits & (1n << BigInt(meet
 const whoOf = (meeting: number, byName: ReadonlyMap<string, bigint>): string[] =>
   [...byName.keys()].filter((name) => isIn(meeting, byName.get(name))).sort();
 
-/** `poor` at every point that a poor interval touches, not only where it ended. */
+/** Marks `poor` at every point that a poor scoring interval covers, not only at its end. */
 function backdated({ points, timeline: { atMs } }: MeetingFacts): MeetingFacts['points'] {
   return points.map((point, index) => {
     const untilMs = (atMs[index] ?? 0) + INTERVAL_MS;
@@ -40,7 +39,7 @@ function backdated({ points, timeline: { atMs } }: MeetingFacts): MeetingFacts['
   });
 }
 
-/** For how long, and when; `items` are points. */
+/** Returns the total duration and the periods. `items` are timeline points. */
 function timeOf(meeting: number, what: keyof MeetingBits, { points, timeline: { atMs, stepMs } }: MeetingFacts) {
   const indexes = [...points.keys()].filter((index) => isIn(meeting, points[index]?.[what]));
   const rows = rowsOf(indexes, (index) => atMs[index] ?? 0, stepMs).slice(0, SPANS_MAX);

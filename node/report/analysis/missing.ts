@@ -1,5 +1,6 @@
-// What a report lacks, as sentences with their times: windows that never came or cannot be read, windows of another run,
-// clocks that were off, and what was beyond a bound. The reader of the windows notes the flaws; the summary has the gaps.
+// Describes what a report lacks, with times where they are known: missing or unreadable windows, windows of another
+// run, wrong clocks, and data beyond a limit. The window reader records the data problems, and the summary has the
+// gaps.
 
 import { highestNumber } from '../../base/number-set.ts';
 import { type Aggregate, hasWindow } from '../aggregate.ts';
@@ -9,20 +10,20 @@ import { formatBytes, formatDuration, plural } from '../units.ts';
 import type { Missing } from './types.ts';
 
 export interface Flaws {
-  /** In no record. */
+  /** Bytes that belong to no valid record. */
   damagedBytes: number;
-  /** Windows. */
+  /** Numbers of unreadable windows, and of windows from another run. */
   unreadable: number;
   foreign: number;
-  /** By node: windows with load at a time when the run had none. */
+  /** For each node, the number of windows with load at a time when the run had none. */
   readonly untimely: Map<string, number>;
-  /** By node: the greatest leap from the end of a window to the start of the next (swarm time). */
+  /** For each node, the largest jump in swarm time between the end of a window and the start of the next. */
   readonly leaps: Map<string, { readonly atMs: number; readonly byMs: number }>;
-  /** By node and number: when the windows ended that have no successor, which is where gaps begin. */
+  /** For each node and window number, the end time of a window without a successor. Gaps begin at these times. */
   readonly ends: Map<string, Map<number, number>>;
 }
 
-/** Swarm time is corrected by less than this. */
+/** Regular corrections of swarm time are smaller than this. */
 export const CLOCK_SLACK_MS = 2000;
 const SENTENCES_MAX = 200;
 
@@ -37,7 +38,7 @@ export const createFlaws = (): Flaws => ({
 
 export const hasClockFlaws = ({ untimely, leaps }: Flaws): boolean => untimely.size + leaps.size > 0;
 
-/** For windows with load only: before it, a node may well be on a clock of its own. */
+/** Call this only for windows with load, because a node can still be using its own clock before the load. */
 export function noteTimes(flaws: Flaws, aggregate: Aggregate, node: string, { number, startMs, durationMs }: Window): void {
   const ends = flaws.ends.get(node) ?? new Map<number, number>();
   flaws.ends.set(node, ends);
@@ -52,7 +53,7 @@ export interface ReadRun {
   readonly summary: Summary;
   readonly aggregate: Aggregate;
   readonly flaws: Flaws;
-  /** What is wrong with facts.json, and what stands in for it; null = nothing. */
+  /** Describes what is wrong with facts.json and what replaces it; null if the file is intact. */
   readonly factsFlaw: string | null;
   readonly t0SwarmMs: number;
 }
@@ -72,24 +73,24 @@ function gapOf(
   return { text, fromMs, toMs: seconds === null ? null : fromMs + seconds * 1000 };
 }
 
-/** What was wrong with the files: no summary says it. */
+/** Returns the problems with the stored files, which the summary does not report. */
 export function flawsOf({ summary, flaws, factsFlaw, t0SwarmMs }: ReadRun): Missing[] {
   const nameOf = (node: string): string => summary.nodes.find((each) => each.node === node)?.name ?? node;
   const { damagedBytes, unreadable, foreign, untimely, leaps } = flaws;
   const texts = [
     factsFlaw !== null && factsFlaw,
-    damagedBytes > 0 && `${formatBytes(damagedBytes)} of the stored windows are damaged or cut off`,
+    damagedBytes > 0 && `${formatBytes(damagedBytes)} of the stored windows are corrupt or truncated`,
     unreadable > 0 && `${unreadable} windows could not be read`,
-    foreign > 0 && `left out as not of this run: ${plural(foreign, 'window')}`,
+    foreign > 0 && `ignored because they belong to another run: ${plural(foreign, 'window')}`,
     ...[...untimely]
       .sort()
       .map(
         ([node, count]) =>
-          `the clock of ${nameOf(node)} was off for ${formatDuration(count * 1000)}: that is in the totals, and in no chart`,
+          `the clock of ${nameOf(node)} was wrong for ${formatDuration(count * 1000)}: that data is in the totals, but not in the charts`,
       ),
   ];
   const leapt = [...leaps].sort().map(([node, { atMs, byMs }]) => ({
-    text: `the clock of ${nameOf(node)} leapt ${byMs > 0 ? 'ahead' : 'back'} by ${formatDuration(Math.abs(byMs))}`,
+    text: `the clock of ${nameOf(node)} jumped ${byMs > 0 ? 'ahead' : 'back'} by ${formatDuration(Math.abs(byMs))}`,
     fromMs: Math.round(atMs + Math.min(0, byMs) - t0SwarmMs),
     toMs: Math.round(atMs + Math.max(0, byMs) - t0SwarmMs),
   }));
@@ -99,10 +100,10 @@ export function flawsOf({ summary, flaws, factsFlaw, t0SwarmMs }: ReadRun): Miss
 export function missingOf(run: ReadRun): Missing[] {
   const { integrity, artifacts, run: about } = run.summary;
   const texts = [
-    about.madeAloneBy !== undefined && `these are the measurements of ${about.madeAloneBy} alone`,
+    about.madeAloneBy !== undefined && `these are only the measurements of ${about.madeAloneBy}`,
     integrity.overflow.timeline > 0 && 'the run has more metrics and groups than the timeline keeps: some have totals only',
     integrity.windowsTainted > run.aggregate.tainted.length &&
-      `only ${plural(run.aggregate.tainted.length, 'tainted window')} are shown in time`,
+      `only ${plural(run.aggregate.tainted.length, 'tainted window')} are shown on the timeline`,
   ];
   const all = [
     ...texts.filter((text) => text !== false).map(timeless),

@@ -1,6 +1,6 @@
-// Media quality over time. A stream is judged every five seconds, so a single second holds only the streams whose turn it
-// is, and a line through seconds would show who joined when. Here a point spans a turn of all. What is media follows from
-// unit and name, as in direction.ts, since a stored summary has nothing else.
+// Computes media quality over time. Each stream is scored every five seconds, so a single second contains only some of
+// the streams, and a per-second line would reflect when they joined. Each point here spans a full scoring interval.
+// Media metrics are recognized by unit and name, as in direction.ts, because a stored summary has no other information.
 
 import { UNITS_PER_VALUE } from '../histogram.ts';
 import { sum } from '../numbers.ts';
@@ -9,7 +9,7 @@ import { type Point, rollupKey, type Timeline } from '../timeline.ts';
 import { mergedRate, readTrend } from '../timeline-merged.ts';
 import type { OutsideSeries } from './types.ts';
 
-/** A score tells of so long before it. */
+/** A score covers this much time before it was recorded. */
 export const INTERVAL_MS = 5000;
 
 const MEDIA = /^([a-z0-9]+_rtp|webrtc|hls)_(lost|loss|unrepaired|frozen|freeze_|stall|jitter|rtt|bitrate|frame_|latency|gap)/;
@@ -18,7 +18,7 @@ type Measured = Pick<MetricSummary, 'metric' | 'kind' | 'unit'>;
 
 export const isMedia = ({ metric, unit }: Measured): boolean => unit === 'mos' || MEDIA.test(metric);
 
-/** The mean of a trend, the share of a rate. */
+/** Returns the mean of a trend, or the ratio of a rate. */
 function meanOver(points: readonly (Point | undefined)[], rollup: string): number | null {
   const trends = points.flatMap((point) => readTrend(point, [rollup], ({ count, sumUnits }) => ({ count, sumUnits })) ?? []);
   const rates = points.flatMap((point) => mergedRate(point, [rollup]) ?? []);
@@ -27,7 +27,7 @@ function meanOver(points: readonly (Point | undefined)[], rollup: string): numbe
   return samples === 0 ? null : amount / samples;
 }
 
-/** A series for each group of each trend and rate of media. `keys`: the points of the timeline to show, ascending. */
+/** Returns one series for each group of each media trend and rate. `keys` are the timeline points to show, in ascending order. */
 export function qualityOf(metrics: readonly Measured[], timeline: Timeline, keys: readonly number[], t0SwarmMs: number): OutsideSeries[] {
   const stepMs = timeline.stepS * 1000;
   const width = Math.ceil(INTERVAL_MS / stepMs);
