@@ -1,8 +1,9 @@
-// `npm run build`: bundles the node into dist/quilt-swarm.mjs and the worker into dist/worker.mjs, with their chunks
-// beside them, and each cloud provider into dist/clouds. The bundle starts several times faster than the sources and uses
-// a third less memory. dist/ is self-contained: copied to another machine with Node 24, it runs without node_modules, and
-// it is what `npm pack` packs. `npm ci` runs this script too, and tolerates a failure unless npm is packing a git dependency.
-// `--out` names another folder than dist/; its content is replaced. `--no-page` leaves out the console's page.
+// `npm run build`: bundles the node into dist/quilt-swarm.mjs, the worker into dist/worker.mjs, and each cloud provider
+// into dist/clouds. The build starts several times faster than the sources and uses a third less memory. dist/ is
+// self-contained: it runs on any machine with Node 24, without node_modules, and is what `npm pack` packs.
+//
+// `npm ci` also runs this script, and tolerates a failure unless npm is packing a git dependency. `--out` selects
+// another output folder, whose content is replaced. `--no-page` omits the console's page.
 
 import { cpSync, existsSync, globSync, mkdirSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
@@ -20,12 +21,9 @@ const { values: options } = parseArgs({
   options: { out: { type: 'string', default: join(rootPath, 'dist') }, 'no-page': { type: 'boolean', default: false } },
 });
 const distPath = resolve(options.out);
-/**
- * A file of its own for each cloud: a vendor's library would otherwise be read and held by every node, which never asks
- * a vendor anything.
- */
+/** Each provider gets a separate bundle, so that ordinary nodes do not load its SDK. */
 const cloudBundle = (file: string): string => `clouds/${file.replace(/(\/index)?\.ts$/, '')}.mjs`;
-/** So for what else few processes import: most runs name no bucket, and one verb serves the target. */
+/** Other rarely used modules are also separate: most runs use no S3 bucket, and only one command serves the target. */
 const late: ReadonlyArray<readonly [source: string, bundle: string]> = [
   ['node/adapters/s3-store.ts', 'adapters/s3-store.mjs'],
   ['tools/target/target.ts', 'target.mjs'],
@@ -44,19 +42,19 @@ const entries: ReadonlyArray<readonly [source: string, bundle: string]> = [
 ];
 
 const startedMs = wallNowMs();
-/** Loads every type, so a registry that is wrong is no bundle. */
+/** Loads every type, so that an invalid registry fails the build. */
 const typeNames = await endpointTypeNames();
 const fileOfCloud = await cloudFiles();
 
 /**
- * CommonJS packages inside an ES module still ask for these three. `require` becomes a global and the other two are
- * replaced by name, because a constant of the bundle could meet a package's own constant of the same name.
+ * CommonJS packages inside an ES module still need these three. `require` becomes a global, and the other two are
+ * substituted by name, because a constant in the bundle could collide with a package's own.
  */
 const banner = `import { createRequire as bundleCreateRequire } from 'node:module';
 globalThis.require ??= bundleCreateRequire(import.meta.url);
 const bundleDirname = import.meta.dirname, bundleFilename = import.meta.filename;`;
 
-/** The module that stands in for node/runtime/registry-scan.ts: the same `scan`, over files that are known now. */
+/** Generates the replacement for registry-scan.ts: the same `scan`, over the files known at build time. */
 function registryModule(): string {
   const imported = (kind: RegistryKind, file: string): string =>
     kind === 'clouds' ? `new URL('${cloudBundle(file)}', import.meta.url).href` : `'${registryFolder(kind)}${file}'`;
@@ -89,7 +87,10 @@ const generatedRegistry: Plugin = {
   },
 };
 
-/** They stay outside of whoever imports them late. All of those are in the node's or the worker's bundle, beside which these lie. */
+/**
+ * Keeps the lazily imported modules external. Their importers are all in the node's or the worker's bundle, which are
+ * in the same folder.
+ */
 const lateBundles: Plugin = {
   name: 'late-bundles',
   setup({ onResolve }) {
@@ -101,7 +102,7 @@ const lateBundles: Plugin = {
   },
 };
 
-/** Removes start-up work that packages do for features which a process almost never uses. */
+/** Removes startup work that packages do for rarely used features. */
 const cheaperPackages: Plugin = {
   name: 'cheaper-packages',
   setup({ onResolve, onLoad }) {
@@ -117,7 +118,7 @@ const cheaperPackages: Plugin = {
   },
 };
 
-/** A scout has no other verb, reads no scenario, runs no endpoint and asks no source (node/commands/parts/scout-lean.ts). */
+/** A scout runs no other command, reads no scenario, runs no endpoint and queries no metric source (scout-low-memory.ts). */
 const NOT_FOR_SCOUTS = /^node\/(commands\/((?!scout\.)[\w-]+|parts\/read-scenario)\.ts$|endpoints\/|metrics\/)/;
 
 /** The statistics thread gets the scenario already parsed, and only needs the metric sources that read windows. */
@@ -135,17 +136,17 @@ const leavingOut = (bundle: string): Plugin => ({
   },
 });
 
-/** Whose store addons travel: an archive packed on one kind of machine is installed on others, and 0.5 MB each is little. */
+/** Platforms whose store addons are included. An archive packed on one platform is installed on others, and each addon is only 0.5 MB. */
 const PLATFORMS = /^(linux|darwin)/;
 
-/** What koffi loads of itself; the rest of the package is its source. */
+/** The files that koffi loads at run time. The rest of the package is its source. */
 const koffiLoader = ['package.json', 'LICENSE.txt', 'index.cjs', 'src/koffi/index.cjs', 'src/koffi/src/static.cjs'];
 
 /**
- * The native store addon looks for `prebuilds/` beside the code that loads it, which is the bundle. koffi is asked for
- * as a package, because the program does without where it is missing (node/media/udp-linux-calls.ts). Its addon is 2 MB
- * for each kind of machine and npm installs one: dist/ holds that, the archive of `npm pack` leaves it to npm
- * (package.json: files, optionalDependencies), and where there is none the bundle sends media packet by packet.
+ * Copies the native addons. The store addon looks for `prebuilds/` next to the code that loads it, which is the bundle.
+ * koffi is loaded as a package because it is optional (udp-linux-calls.ts); without it, media is sent one packet per
+ * system call. Its addon is 2 MB per platform, so dist/ holds only the installed one, and `npm pack` leaves it to npm
+ * (package.json: files, optionalDependencies).
  */
 function copyAddons(): void {
   const packages = join(rootPath, 'node_modules');
@@ -154,14 +155,14 @@ function copyAddons(): void {
     cpSync(join(prebuilds, platform), join(distPath, 'prebuilds', platform), { recursive: true });
   const addon = join('@koromix', `koffi-${process.platform}-${process.arch}`);
   const hasAddon = existsSync(join(packages, addon));
-  if (!hasAddon) out('koffi has no addon here; the bundle will send and receive through node:dgram');
+  if (!hasAddon) out('koffi has no addon for this platform; the bundle will send and receive through node:dgram');
   for (const path of [...koffiLoader.map((file) => join('koffi', file)), ...(hasAddon ? [addon] : [])])
     cpSync(join(packages, path), join(distPath, 'node_modules', path), { recursive: true });
 }
 
 /**
- * Packages that a worker asks for when a run needs them, with what they load of themselves. The addon of
- * node-datachannel travels as koffi's does; without it, data channels are refused.
+ * Packages that a worker loads on demand, with the files that they need. The node-datachannel addon is distributed like
+ * koffi's; without it, data channels are rejected.
  */
 const askedFor: Readonly<Record<string, readonly string[]>> = {
   'node-datachannel': ['package.json', 'LICENSE', 'dist/cjs/lib/*.cjs'],
@@ -183,7 +184,7 @@ function copyAskedFor(): void {
   for (const path of globSync(patterns, { cwd: packages })) cpSync(join(packages, path), join(distPath, 'node_modules', path));
 }
 
-/** The solver's WebAssembly, which its loader looks for beside itself. */
+/** The solver's loader looks for its WebAssembly file in its own folder. */
 const copySolver = (): void => cpSync(join(rootPath, 'node_modules/highs/build/highs.wasm'), join(distPath, 'highs.wasm'));
 
 rmSync(distPath, { recursive: true, force: true });
@@ -191,8 +192,7 @@ mkdirSync(distPath, { recursive: true });
 copyAddons();
 copyAskedFor();
 copySolver();
-// Machines that boot run it before they have a Node; the seed looks for it beside its program
-// (bootstrap/bundle-server.ts).
+// Booting instances run it before they have Node. The seed looks for it next to its program (bootstrap/bundle-server.ts).
 cpSync(join(rootPath, 'bootstrap', 'spread.py'), join(distPath, 'spread.py'));
 if (!options['no-page']) {
   const { buildPage } = await import('./build-page.ts');
@@ -201,7 +201,7 @@ if (!options['no-page']) {
 for (const [source, bundle] of entries) {
   const outfile = join(distPath, bundle);
   if (!existsSync(join(rootPath, source))) {
-    out(`${source} is not there; ${bundle} not built`);
+    out(`${source} does not exist; ${bundle} not built`);
     continue;
   }
   await build({
@@ -210,8 +210,8 @@ for (const [source, bundle] of entries) {
     outdir: distPath,
     outExtension: { '.js': '.mjs' },
     bundle: true,
-    // Compiling is the largest part of a process's start, so each command compiles only the chunks that it imports. They
-    // lie beside the entry file, because code in them finds the worker and the addons relative to itself.
+    // Compilation dominates startup, so each command compiles only the chunks that it imports. They are next to the
+    // entry file, because their code locates the worker and the addons relative to itself.
     splitting: bundle === 'quilt-swarm.mjs' || bundle === 'worker.mjs',
     chunkNames: 'part-[hash]',
     platform: 'node',
@@ -220,16 +220,15 @@ for (const [source, bundle] of entries) {
     banner: { js: banner },
     define: { __dirname: 'bundleDirname', __filename: 'bundleFilename' },
     plugins: [generatedRegistry, lateBundles, cheaperPackages, ...(bundle in LEFT_OUT ? [leavingOut(bundle)] : [])],
-    // Names stay, so that a stack can be read; without comments and blanks a node holds 6 MB less. Node prints the
-    // whole source line of an error that nobody caught, hence the limit.
+    // Names are kept for readable stack traces. Removing comments and white space saves 6 MB per node. The line limit
+    // exists because Node prints the whole source line of an uncaught error.
     minifyWhitespace: true,
     minifySyntax: true,
     lineLimit: 160,
     legalComments: 'linked',
     logLevel: 'warning',
   });
-  // As old as the oldest source can be that it holds: what is edited while it is built makes it stale
-  // (node/quilt-swarm.mjs).
+  // Backdate to the start of the build, so that a source edited during the build makes it stale (node/quilt-swarm.mjs).
   utimesSync(outfile, startedMs / 1000, startedMs / 1000);
   out(`${relative(process.cwd(), outfile)}  ${(statSync(outfile).size / 1e6).toFixed(1)} MB`);
 }

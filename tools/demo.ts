@@ -1,6 +1,6 @@
-// `npm run demo`: the main job in about 40 seconds. Starts the built-in target and runs scenarios/demo.yaml on four nodes,
-// as a user would. The scenario kills one node after 11 seconds, and the others take over its load. Afterwards this script
-// checks that no process was left behind. It exits with the run's code, or with 1 if a process was left.
+// `npm run demo`: a 40-second demonstration. It starts the built-in target and runs scenarios/demo.yaml on four nodes,
+// as a user would. The scenario kills one node after 11 seconds, and the others take over its load. The script exits
+// with the run's code, or with 1 if any process was left behind.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ const NODES = 4;
 
 const say = (text: string): void => err(`demo: ${text}`);
 
-/** Starts the target on free ports. It ends when its standard input closes, and so also when this process dies. */
+/** Starts the target on free ports. It exits when its standard input closes, which also covers the death of this process. */
 async function startTarget(): Promise<{ child: ChildProcess; url: string; sip: string }> {
   const child = spawn(process.execPath, [join(rootPath, 'tools/target/main.ts'), '--port', '0', '--exit-on-stdin-close'], {
     stdio: ['pipe', 'pipe', 'inherit'],
@@ -35,7 +35,7 @@ async function exitCodeOf(child: ChildProcess): Promise<number> {
   return child.exitCode ?? 1;
 }
 
-/** Running processes whose command line contains the text; null on a system without /proc. */
+/** Returns the running processes whose command line contains the text, or null on a system without /proc. */
 function processesNaming(text: string): string[] | null {
   if (process.platform !== 'linux') return null;
   const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name));
@@ -44,7 +44,7 @@ function processesNaming(text: string): string[] | null {
       const commandLine = readFileSync(join('/proc', pid, 'cmdline'), 'utf8').replaceAll('\0', ' ');
       return commandLine.includes(text) ? [`${pid} ${commandLine.slice(0, 100)}`] : [];
     } catch {
-      // The process has just ended.
+      // The process has just exited.
       return [];
     }
   });

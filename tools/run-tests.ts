@@ -35,7 +35,7 @@ interface Step {
 }
 
 const types: Step = { name: 'types', command: binary('tsc'), args: ['-p', 'tsconfig.json'] };
-const pageTypes: Step = { name: 'types of the console page', command: binary('tsc'), args: ['-p', 'tools/console/page'] };
+const pageTypes: Step = { name: 'console page types', command: binary('tsc'), args: ['-p', 'tools/console/page'] };
 const lint: Step = { name: 'lint', command: binary('biome'), args: ['check', '--config-path=.', '--error-on-warnings', '.'] };
 const doctor: Step = {
   name: 'doctor',
@@ -46,11 +46,11 @@ const boots: Step = { name: 'boots', command: process.execPath, args: ['tools/la
 
 const total: Counts = { passed: 0, failed: 0, skipped: 0 };
 
-/** Runs beside vitest, so what it says comes in one piece when it has ended, and only if it failed. */
+/** Runs a step alongside Vitest. Its output is printed in one piece at the end, and only on failure. */
 async function take({ name, command, args }: Step): Promise<string> {
   let [stdout, all] = ['', ''];
   const status = await new Promise<number | string | null>((resolve) => {
-    if (!existsSync(command)) return resolve(`${command} is not there; run npm ci`);
+    if (!existsSync(command)) return resolve(`${command} does not exist; run npm ci`);
     const child = spawn(command, args, { cwd: rootPath, stdio: ['ignore', 'pipe', 'pipe'] });
     child.stdout.on('data', (text) => {
       stdout += text;
@@ -66,7 +66,7 @@ async function take({ name, command, args }: Step): Promise<string> {
   return stdout;
 }
 
-/** Only who has agreed to installing gets a Debian fetched for it. */
+/** The Debian image is downloaded only if installing is allowed. */
 async function maybeBoot(): Promise<void> {
   const missing = isInstalling ? missingForBoots() : 'npm run test:boot, or npm test -- --install';
   if (missing === '') return void (await take(boots));
@@ -76,7 +76,7 @@ async function maybeBoot(): Promise<void> {
 
 /**
  * A file that declares no program has already run without any. The others run again with every program missing, which
- * finds a test that uses a program of its file but is not skipped without it.
+ * finds tests that use a declared program but are not skipped without it.
  */
 function bareStep(ran: readonly FileCost[]): Step {
   const declaring = ran.filter(({ programs }) => programs.length > 0).map(({ path }) => path);
@@ -89,13 +89,13 @@ interface MissingPart {
   readonly debianPackage?: string;
 }
 
-/** What the skipped tests want, in words that can be typed; undefined when nothing is missing that a package brings. */
+/** Returns the install command for the skipped tests' packages, or undefined if no package is missing. */
 function installLine(findings: string): string | undefined {
   const { parts } = JSON.parse(findings || '{"parts":[]}') as { parts: readonly MissingPart[] };
   const missing = parts.filter(({ isOk, debianPackage }) => !isOk && debianPackage !== undefined);
   if (missing.length === 0) return undefined;
   const packages = missing.map(({ debianPackage }) => debianPackage).join(' ');
-  return `not here: ${missing.map(({ name }) => name).join(', ')}; to test with them: sudo apt-get install --no-install-recommends ${packages}`;
+  return `missing: ${missing.map(({ name }) => name).join(', ')}; to test with them: sudo apt-get install --no-install-recommends ${packages}`;
 }
 
 const reporter = countReporter();
@@ -119,10 +119,10 @@ const checks = isWhole
       .then(() => take(pageTypes))
       .then(() => take(lint))
   : undefined;
-// Boots mostly wait, for minutes on end: begun later, they would be the last to finish.
+// Start the boot tests early: they mostly wait, for minutes, and would otherwise finish last.
 const booted = isWhole ? parts.then(maybeBoot) : undefined;
 const of = (name: string): TestSpecification[] => files.filter(({ project }) => project.name === name);
-// These compute and ask the machine for nothing; the others start what doctor may still be installing.
+// The quick tests need no external programs. The others use what doctor may still be installing.
 await run(of('quick'));
 const findings = await parts;
 await Promise.all([run(of('real')), checks, booted]);
@@ -130,7 +130,7 @@ await run(of('alone'));
 if (isWhole && isCi() && !options.bare) await take(bareStep(reporter.files));
 
 for (const state of ['passed', 'failed', 'skipped'] as const) total[state] += reporter.counts[state];
-// A renamed file must not drop out of a list such as CI's unnoticed.
+// A filter that matches nothing is a failure, so that a renamed file does not silently drop out of a list such as CI's.
 for (const filter of filters) {
   if ((await vitest.globTestSpecifications([filter])).length > 0) continue;
   err(`no test file has ${filter} in its path`);

@@ -24,7 +24,7 @@ const ECDSA_WITH_SHA256 = sequence(der(0x06, hex('2a8648ce3d040302')));
 const IS_AUTHORITY = extension('551d13', sequence(der(0x01, hex('ff'))));
 const ALT_NAMES = { '127.0.0.1': der(0x87, hex('7f000001')), localhost: der(0x82, Buffer.from('localhost')) };
 
-/** A key and a certificate for `host`, as PEM. The certificate is its own authority, and is valid for two days. */
+/** Returns a PEM key and certificate for `host`. The certificate is its own CA, and is valid for two days. */
 export function selfSigned(host: keyof typeof ALT_NAMES = '127.0.0.1'): { readonly key: string; readonly cert: string } {
   const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
   const name = sequence(der(0x31, sequence(der(0x06, hex('550403')), der(0x0c, Buffer.from(host)))));

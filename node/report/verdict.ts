@@ -1,8 +1,10 @@
-// The judgement: one table, first match decides. Pure: everything it weighs is in VerdictFacts. Precedence follows k6
-// where k6 has the case (an abort outranks crossed thresholds; Ctrl-C is 105 even when thresholds are crossed too). Two
-// rules are our own: what spoils the measurement (tainted windows, missing windows of surviving nodes, load that was
-// not delivered) outranks thresholds, since a threshold on a spoiled figure says nothing either way; and every other
-// row that holds is still listed as a reason. Load is judged by group: what one has too much makes up for no other.
+// Computes a run's verdict from VerdictFacts with one table, in which the first matching row decides and every matching
+// row is listed as a reason. Precedence follows k6 where it applies: an abort outranks failed thresholds, and Ctrl-C
+// exits with 105 even if thresholds failed.
+//
+// An invalid measurement (tainted windows, missing windows of surviving nodes, undelivered load) also outranks
+// thresholds, because a threshold on such data proves nothing. Load is evaluated per group, so one group's surplus
+// never offsets another's shortfall.
 
 import { EXIT, type ExitName } from '../base/errors.ts';
 import type { EndReason, NodeLossPolicy } from '../core/messages.ts';
@@ -14,40 +16,40 @@ import { TAINT_CAUSES, type TaintCause } from './taint-causes.ts';
 import { firstFew, formatCount, formatDuration, formatPercent, plural } from './units.ts';
 
 export const VERDICT_LIMITS = {
-  /** Share of load windows that may be tainted: a GC pause on one node of ten for a second does not spoil a minute. */
+  /** Fraction of load windows that may be tainted. A one-second GC pause on one node in ten does not invalidate a minute. */
   taintedShareMax: 0.05,
-  /** Share of due endpoint lives that may not have been started (beyond what a tolerated loss takes with it). */
+  /** Fraction of due endpoint sessions that may fail to start, in addition to a tolerated node loss. */
   shortfallShareMax: 0.02,
-  /** Share of planned endpoint time that no node may have run: moving the load of a lost node takes seconds. */
+  /** Fraction of planned endpoint time that may be missing, because reassigning a lost node's load takes seconds. */
   missingLoadShareMax: 0.1,
-  /** Share of a group's endpoints that may never have got in. */
+  /** Fraction of a group's endpoints that may fail to join. */
   failedShareMax: 0.1,
-  /** Of a group's endpoints, those that may have been left without the answer that they waited for. */
+  /** Fraction of a group's endpoints that may leave while still waiting for a response. */
   unansweredShareMax: 0.5,
-  /** Share of expected windows of surviving nodes that may be missing: none should be. */
+  /** Fraction of the surviving nodes' windows that may be missing. Normally none is. */
   missingShareMax: 0.001,
 } as const;
 
 export interface GroupVerdictFacts {
   readonly group: string;
   readonly type?: string;
-  /** Endpoint lives that the plan had due before the end, and those started; a restart makes up for nothing that never ran. */
+  /** Endpoint sessions that were due before the end, and those that started. A restart does not make up for a session that never ran. */
   readonly livesDue: number;
   readonly livesStarted: number;
   readonly livesFinished: number;
-  /** Those that never got in. */
+  /** Sessions that failed to join. */
   readonly livesFailed: number;
-  /** Where the generator had errors too: the target's, of which each can have ended one life. */
+  /** The number of target errors, set if the generator had errors too. Each can account for one failed session. */
   readonly targetErrors?: number;
   readonly activePeakPlanned: number;
-  /** Null: nothing was missing. */
+  /** Null if no load was missing. */
   readonly missing: MissingLoad | null;
-  /** Share of its planned load that was missing beside that, because faults ended nodes. */
+  /** Additional fraction of the planned load that was missing because faults stopped nodes. */
   readonly lostOnPurposeShare?: number;
-  /** Endpoints that left while the target still owed them an answer. */
+  /** Endpoints that left while waiting for a response from the target. */
   readonly unanswered: number;
   readonly outages: readonly Outage[];
-  /** What went wrong most often, in words; empty when nothing did. */
+  /** Description of the most frequent error, or empty if there was none. */
   readonly trouble: string;
 }
 
@@ -60,10 +62,10 @@ export interface VerdictFacts {
   readonly thresholds: readonly ThresholdResult[];
   readonly groups: readonly GroupVerdictFacts[];
   readonly onNodeLoss: NodeLossPolicy;
-  /** Load nodes in the roster and those of them that were lost. */
+  /** The number of load nodes in the roster, and the number of them that were lost. */
   readonly nodesLoad: number;
   readonly nodesLost: number;
-  /** Of these, counted out before the load had ended. */
+  /** Lost nodes that were declared lost before the load ended. */
   readonly nodesLostUnderLoad: number;
   /** A node died under load, even if it was restarted or declared lost only after the load had ended. */
   readonly hasNodeDied?: boolean;
@@ -71,27 +73,27 @@ export interface VerdictFacts {
   readonly taintedShare: number;
   /** The most frequent cause of the tainted windows, if the nodes measured one. */
   readonly taintCause?: TaintCause | undefined;
-  /** Windows that will not come from nodes that survived, and seconds of dead nodes that are gone (null = unknown). */
+  /** Windows that surviving nodes will never deliver, and seconds of data lost with dead nodes (null if unknown). */
   readonly windowsMissing: number;
   readonly lostSeconds: number | null;
-  /** A claim lost after its samples had been summed with those of other nodes (P3). */
+  /** A claim was lost after its samples had been summed with those of other nodes (P3). */
   readonly hasInseparableClaims?: boolean;
-  /** Load that no window shows may have run all the same. */
+  /** Load for which there is no window may have run nevertheless. */
   readonly isLoadUnknown?: boolean;
   readonly contractBreaks: number;
-  /** Of the generator, whatever their cause. */
+  /** Number of generator errors, of any cause. */
   readonly generatorErrors: number;
-  /** Its commonest causes. */
+  /** Description of their most frequent causes. */
   readonly generatorTrouble: string;
   readonly teardownFailures: number;
   readonly faultsNotReverted: number;
   /** Undefined in runs without faults and scouts. */
   readonly faults?: FaultReasons | undefined;
-  /** A steady state was judged. */
+  /** Whether a steady state was evaluated. */
   readonly hasSteady?: boolean;
-  /** Of operators, that changed the load; empty = there was none. */
+  /** Description of the operator commands that changed the load, or empty if there were none. */
   readonly orders: string;
-  /** Of endpoint types, about what did not fail. */
+  /** Notes from endpoint types about conditions that are not failures. */
   readonly remarks: readonly string[];
 }
 
@@ -122,13 +124,13 @@ const toleratedShare = ({ onNodeLoss }: VerdictFacts): number => (onNodeLoss.kin
 const isShortBy = ({ livesDue, livesStarted, lostOnPurposeShare = 0 }: GroupVerdictFacts, share: number): boolean =>
   livesDue - livesStarted > livesDue * (share + lostOnPurposeShare);
 
-/** Groups of which more lives were never started than the loss policy gives away and chance explains; in counts. */
+/** Returns the groups with more unstarted sessions than the loss policy and the shortfall limit allow. */
 function shortGroups(facts: VerdictFacts): readonly GroupVerdictFacts[] {
   const share = toleratedShare(facts) + VERDICT_LIMITS.shortfallShareMax;
   return facts.groups.filter((group) => isShortBy(group, share));
 }
 
-/** Groups of which the loss policy gave some away that were never started, and whose time without load tells nothing. */
+/** Returns the groups whose unstarted sessions the loss policy tolerates, and that have no missing load time to report instead. */
 function givenAway(facts: VerdictFacts): readonly GroupVerdictFacts[] {
   const short = new Set(shortGroups(facts));
   return facts.groups.filter((group) => !short.has(group) && group.missing === null && isShortBy(group, VERDICT_LIMITS.shortfallShareMax));
@@ -137,7 +139,7 @@ function givenAway(facts: VerdictFacts): readonly GroupVerdictFacts[] {
 const startedText = (groups: readonly GroupVerdictFacts[]): string =>
   each(groups, ({ group, livesDue, livesStarted }) => `${formatPercent(livesStarted / livesDue)} of the planned endpoints of ${group}`);
 
-/** Groups that were not run for some time, more of it than may be, or less. */
+/** Returns the groups with missing load, either above the limit or within it. */
 function missingGroups(facts: VerdictFacts, isTooMuch: boolean): readonly GroupVerdictFacts[] {
   const share = toleratedShare(facts) + VERDICT_LIMITS.missingLoadShareMax;
   return facts.groups.filter(({ missing }) => missing !== null && missing.share > share === isTooMuch);
@@ -156,7 +158,7 @@ function originText({ madeAloneBy, piecedFrom }: VerdictFacts): string {
   return `the windows of ${firstFew(piecedFrom, 5, (rest) => ` and ${rest} more`)}, whose last seconds may be missing`;
 }
 
-/** Groups whose load the target kept out. */
+/** Returns the groups in which the target rejected too many endpoints. */
 const refusedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] =>
   groups.filter(
     ({ livesStarted, livesFailed, targetErrors = livesFailed }) =>
@@ -171,7 +173,7 @@ function refusedText({ group, type, livesStarted, livesFailed, trouble }: GroupV
 
 const lastOutage = ({ outages }: GroupVerdictFacts): Outage | undefined => outages.find(({ toMs }) => toMs === null);
 
-/** Groups that the target no longer answered when the load ended. */
+/** Returns the groups to which the target was no longer responding when the load ended. */
 const stalledGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] =>
   groups.filter(
     (group) =>
@@ -187,7 +189,7 @@ function stalledText(group: GroupVerdictFacts): string {
   return `group ${group.group} after ${formatDuration(outage.fromMs)}${under(outage.fault)} (${formatCount(outage.failures)} failed)`;
 }
 
-/** Groups that the target did not answer for a while, and then did. */
+/** Returns the groups with a temporary outage. */
 const interruptedGroups = ({ groups }: VerdictFacts): readonly GroupVerdictFacts[] =>
   groups.filter(({ outages }) => outages.some(({ toMs }) => toMs !== null));
 
@@ -197,7 +199,7 @@ function interruptedText({ group, outages }: GroupVerdictFacts): string {
   return `group ${group} ${firstFew(spans, 3, (rest) => ` and ${rest} more times`)}`;
 }
 
-/** The first few in words. */
+/** Describes the first few groups. */
 function each(groups: readonly GroupVerdictFacts[], textOf: (group: GroupVerdictFacts) => string, separator = ', '): string {
   const shown = groups.slice(0, 3).map(textOf);
   return [...shown, ...(groups.length > shown.length ? [`and ${plural(groups.length - shown.length, 'more group')}`] : [])].join(separator);
@@ -206,12 +208,12 @@ function each(groups: readonly GroupVerdictFacts[], textOf: (group: GroupVerdict
 const missingShare = (facts: VerdictFacts): number => facts.windowsMissing / Math.max(1, facts.windows + facts.windowsMissing);
 
 function lossOutcome({ onNodeLoss: policy, nodesLostUnderLoad }: VerdictFacts): string {
-  // Who is missed only when the load is over leaves nothing to hand on.
+  // A node that is declared lost only after the load has ended has nothing to reassign.
   if (policy.kind === 'reassign') return nodesLostUnderLoad > 0 ? ' and the load was reassigned' : '';
   return policy.kind === 'tolerate' ? `, which the policy tolerates up to ${policy.percent} %` : '';
 }
 
-/** A run that was cut short may not have come to a threshold's samples: then their absence is no failure of its own. */
+/** A run that ended early may not have produced a threshold's samples, so their absence is then not a failure. */
 function notMet({ thresholds, end }: VerdictFacts): ThresholdResult[] {
   return thresholds.filter(({ state }) => state === 'fail' || (state === 'no-samples' && end === 'completed'));
 }
@@ -234,7 +236,7 @@ const faultRow = (code: FaultCode, exit: ExitName = 'pass'): Row => ({
   message: ({ faults }) => faults?.[code] ?? '',
 });
 
-/** Ordered by precedence: the first row that holds gives verdict and exit. */
+/** Ordered by precedence: the first matching row determines the verdict and exit code. */
 export const VERDICT_TABLE: readonly Row[] = [
   faultRow('fault-stuck', 'faultNotReverted'),
   {
@@ -488,7 +490,7 @@ export const VERDICT_TABLE: readonly Row[] = [
 export function judge(facts: VerdictFacts): Verdict {
   const rows = VERDICT_TABLE.filter((row) => row.when(facts));
   const decisive = rows.find(({ level }) => level !== 'note');
-  // Reasons in table order; the decisive row is the first that is not a note, and rows of notes come last in the table.
+  // Reasons are in table order. The first row that is not a note decides, and notes come last in the table.
   const reasons = rows.map((row): Reason => {
     const cause = row.code === facts.end ? facts.endCause : row.cause?.(facts);
     return { code: row.code, message: row.message(facts), level: row.level, ...(cause && { cause }) };

@@ -1,9 +1,10 @@
-// A window as bytes: dag-cbor of nested arrays (no keys on the wire), with a version in front. Decoding takes bytes of
-// strangers: everything is checked for type, range and bound before any of it is used, and the answer to doubt is a
-// problem, never an exception. The histogram bytes are passed through, but walked once, so that whoever merges them may
-// trust them and their count. The layers of a histogram are rows of their own behind it: release 0.1.0 refuses a window
-// with longer histograms, but takes a trend more, of a metric that it shows nowhere. For the same reason the fields of an
-// error are a second error row with a count of zero: released decoders refuse a window whose rows are longer.
+// Encodes a window as versioned DAG-CBOR of nested arrays, without keys. Decoding treats its input as untrusted: it
+// checks every type, range and limit, and returns a problem instead of throwing. Histogram bytes are validated once and
+// passed through, so later merges can trust them.
+//
+// Two layouts keep older releases working, because they reject longer histograms and rows. A histogram's extra layers
+// follow it as separate trend rows of a metric that is never shown, and an error's fields follow it as a second error
+// row with a count of zero.
 
 import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
@@ -12,11 +13,11 @@ import { encodedCount, isLayer, joinBytes, splitLayers } from './histogram.ts';
 import { decodeCbor, encodeCbor } from './plain-cbor.ts';
 import type { ErrorCount, GeneratorHealth, GroupLoad, Series, SeriesData, Tags, Window } from './stats-types.ts';
 
-/** Bump with any change of the layout, and keep a fixture of the old one in test/golden. */
+/** Increment with any change of the layout, and keep a fixture of the old one in test/golden. */
 export const WINDOW_VERSION = 1;
 
 const BOUNDS = {
-  /** One second of a node of many workers; a larger one is a mistake or an attack. */
+  /** Enough for one second of a node with many workers. A larger window is a bug or an attack. */
   bytesMax: 8 * 1024 * 1024,
   rowsMax: 50_000,
   textLengthMax: 512,
@@ -24,16 +25,13 @@ const BOUNDS = {
 } as const;
 
 const KINDS = ['trend', 'counter', 'rate', 'gauge'] as const;
-/** Of a trend's row. */
+/** Index of the histogram in a trend row. */
 const HISTOGRAM_FIELD = 7;
 const SIDES = ['target', 'generator'] as const;
 
 type SeriesRow = readonly [metric: string, tags: readonly string[], kind: number, ...values: (number | Uint8Array)[]];
 
-/**
- * What one node wrote must never be refused by another: texts that an external program made up are cut, and no NaN goes
- * out.
- */
+/** A node must never write a window that another rejects, so text from external programs is truncated and NaN is replaced. */
 const clip = (text: string): string => text.slice(0, BOUNDS.textLengthMax);
 const finite = (value: number): number => (Number.isFinite(value) ? value : 0);
 
@@ -74,7 +72,7 @@ const loadRow = (load: GroupLoad): unknown[] => [
   load.claims,
 ];
 
-/** Starts the text of a row of fields. It sorts after the example, so a release that merges both rows keeps the example. */
+/** Prefix of a fields row. It sorts after the example, so a release that merges both rows keeps the example. */
 const fieldsMarker = (example: string): string => (example < '\x7f' ? '\x7f' : '\uffff');
 
 function errorRows({ side, group, cause, count, example, fields }: ErrorCount): unknown[][] {
@@ -82,7 +80,7 @@ function errorRows({ side, group, cause, count, example, fields }: ErrorCount): 
   const row = [...key, count, clip(example)];
   if (fields === undefined) return [row];
   const text = JSON.stringify(fields);
-  // Escapes can make even bounded fields too long. The two that decide the diagnosis always fit.
+  // Escaping can make even limited fields too long. The two that determine the diagnosis always fit.
   const fitting = text.length < BOUNDS.textLengthMax ? text : JSON.stringify({ stage: fields.stage, code: fields.code });
   return [row, [...key, 0, clip(fieldsMarker(example) + fitting)]];
 }
@@ -116,13 +114,13 @@ const isText = (value: unknown): value is string => typeof value === 'string' &&
 const isRows = (value: unknown): value is readonly unknown[] => Array.isArray(value) && value.length <= BOUNDS.rowsMax;
 const isTexts = (value: unknown): value is readonly string[] => isRows(value) && value.every(isText);
 
-/** The same tags come in every window, and are made once: a tree of their names and values in turn. */
+/** A trie of alternating tag names and values that interns tag objects, because every window has the same tags. */
 interface KnownTags {
   tags: Tags | null;
   readonly next: Map<string, KnownTags>;
 }
 const knownTags: KnownTags = { tags: null, next: new Map() };
-/** Beyond so many the tree begins anew. */
+/** The trie is cleared after this many branches. */
 const BRANCHES_MAX = 20_000;
 let branchCount = 0;
 
@@ -136,7 +134,7 @@ function branchOf({ next }: KnownTags, text: string): KnownTags {
   return made;
 }
 
-/** The CBOR reader gives the same frozen list for a label that it has read before. */
+/** The CBOR reader returns the same frozen list for a label that it has read before. */
 const tagsByList = new WeakMap<object, Tags>();
 
 function readTags(flat: unknown): Tags | null {
@@ -151,7 +149,7 @@ function readTags(flat: unknown): Tags | null {
 function sharedTags(flat: readonly string[]): Tags {
   const known = flat.reduce(branchOf, knownTags);
   if (known.tags !== null) return known.tags;
-  // Not assigned key by key to {}: a tag may be called __proto__.
+  // Use Object.fromEntries, because a tag may be named __proto__.
   const pairs: [string, string][] = [];
   for (let at = 0; at < flat.length; at += 2) pairs.push([flat[at]!, flat[at + 1]!]);
   known.tags = Object.fromEntries(pairs);
@@ -180,7 +178,7 @@ function readSeries(row: unknown): Series | null {
   return tags === null || data === null ? null : { metric, tags, data };
 }
 
-/** Puts layers back behind the histogram of the row before them; what does not fit stays, to be refused. */
+/** Appends layer rows to the histogram of the preceding row. Invalid rows are kept, so that they are rejected later. */
 function joinLayers(rows: unknown): unknown {
   if (!isRows(rows) || !rows.some((row) => Array.isArray(row) && row[0] === METRIC.outOfRange)) return rows;
   const joined: unknown[] = [];
@@ -203,7 +201,7 @@ function readError(row: unknown): ErrorCount | null {
   return { side, group, cause, count, example };
 }
 
-/** The fields that `row` holds for `error`, the row before it; null when it is an error of its own. */
+/** Returns the fields that `row` holds for the preceding `error`, or null if `row` is a separate error. */
 function fieldsIn(row: ErrorCount, error: ErrorCount): ErrorFields | null {
   const isSameKey = row.side === error.side && row.group === error.group && row.cause === error.cause;
   if (row.count !== 0 || !isSameKey || !row.example.startsWith(`${fieldsMarker(error.example)}{`)) return null;
@@ -239,7 +237,7 @@ function readLoad(row: unknown): GroupLoad | null {
   return isTexts(claims) ? { group, owned, active, started, finished, failed, claims } : null;
 }
 
-/** Every row or nothing. */
+/** Returns null if any row is invalid. */
 function readRows<T>(rows: unknown, read: (row: unknown) => T | null): T[] | null {
   if (!isRows(rows)) return null;
   const result: T[] = [];
@@ -256,7 +254,7 @@ function refuse(message: string): { readonly ok: false; readonly problems: reado
 }
 
 export function decodeWindow(bytes: Uint8Array): Result<Window> {
-  if (bytes.length > BOUNDS.bytesMax) return refuse(`${bytes.length} bytes, at most ${BOUNDS.bytesMax} are read`);
+  if (bytes.length > BOUNDS.bytesMax) return refuse(`${bytes.length} bytes exceed the limit of ${BOUNDS.bytesMax}`);
   let fields: unknown;
   try {
     fields = decodeCbor(bytes);
@@ -266,14 +264,14 @@ export function decodeWindow(bytes: Uint8Array): Result<Window> {
   if (!Array.isArray(fields) || fields.length !== 8) return refuse('not a list of 8 fields');
   const [version, number, startMs, durationMs, rows, rowsOfErrors, health, loadRows] = fields as unknown[];
   if (version !== WINDOW_VERSION) return refuse(`version ${String(version)}, expected ${WINDOW_VERSION}`);
-  if (!isCount(number) || number === 0 || !isNumber(startMs) || !isLevel(durationMs)) return refuse('its number or times');
+  if (!isCount(number) || number === 0 || !isNumber(startMs) || !isLevel(durationMs)) return refuse('invalid number or times');
   const series = readRows(joinLayers(rows), readSeries);
-  if (series === null) return refuse('its series');
+  if (series === null) return refuse('invalid series');
   const errors = readRows(rowsOfErrors, readError);
-  if (errors === null) return refuse('its errors');
+  if (errors === null) return refuse('invalid errors');
   const readableHealth = readHealth(health);
-  if (readableHealth === null) return refuse('its health');
+  if (readableHealth === null) return refuse('invalid health');
   const load = readRows(loadRows, readLoad);
-  if (load === null) return refuse('its load');
+  if (load === null) return refuse('invalid load');
   return ok({ number, startMs, durationMs, series, errors: joinFields(errors), health: readableHealth, load });
 }

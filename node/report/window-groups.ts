@@ -1,5 +1,6 @@
-// Finds the groups of merged windows (merge-windows.ts) again in a sequence of stored windows. A file may be cut off or
-// damaged within a group, and a part of a group must not count: its sums would be missing, or belong to other windows.
+// Reconstructs the groups of merged windows (merge-windows.ts) from a sequence of stored windows. A file may be
+// truncated or damaged within a group. A partial group must not count, because its sums would be missing or belong to
+// other windows.
 
 import type { NodeWindow } from './merge-windows.ts';
 import { groupPositionOf } from './merged-rows.ts';
@@ -11,12 +12,12 @@ export interface DecodedWindow extends NodeWindow {
 }
 
 export interface GroupReading {
-  /** Asked before a window is decoded. A group with an unwanted window is left out completely. */
+  /** Called before a window is decoded. A group with an unwanted window is skipped entirely. */
   readonly isWanted?: (node: string, number: number) => boolean;
   readonly onUnreadable?: (window: NodeWindow) => void;
 }
 
-/** The complete groups, in order. A raw window is a group of one. */
+/** Yields the complete groups in order. A raw window is a group of one. */
 export function* completeGroups(stored: Iterable<NodeWindow>, { isWanted, onUnreadable }: GroupReading = {}): Generator<DecodedWindow[]> {
   let open: DecodedWindow[] = [];
   let openSize = 0;
@@ -33,7 +34,8 @@ export function* completeGroups(stored: Iterable<NodeWindow>, { isWanted, onUnre
       open = [];
       continue;
     }
-    // The number that was acknowledged is the frame's. A node that misnumbers its own windows harms only these.
+    // Use the frame's number, which is the one that was acknowledged. A node that misnumbers its windows affects only
+    // its own.
     open.push({ node, frame, window: { ...decoded.value, number: frame.number } });
     if (open.length === size) yield open.splice(0);
   }

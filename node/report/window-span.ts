@@ -1,8 +1,7 @@
-// When a window was, in swarm time. A node's estimate of that moves a little all the time, and between two windows as
-// well: told as they stand, there would be gaps between windows in which no load seems to have run, or seconds that
-// count twice. So a window begins where the one before it ended.
+// Computes a window's span in swarm time. A node's estimate of swarm time drifts between windows, which would produce
+// gaps with no apparent load, or seconds that count twice. Each window therefore starts where the previous one ended.
 
-/** Who moves by more follows another clock than before, as after a partition: that is no estimate that got better. */
+/** A larger shift means that the node follows a different clock, as after a partition, and is not smoothed. */
 const MOVED_MS_MAX = 500;
 
 export interface WindowSpan {
@@ -10,7 +9,7 @@ export interface WindowSpan {
   readonly durationMs: number;
 }
 
-/** `endedMs` is where the window before ended, as it was told; `openedMs` and `closedMs` are as the node knows them now. */
+/** `endedMs` is the reported end of the previous window. `openedMs` and `closedMs` use the node's current estimate. */
 export function followingSpan(endedMs: number | null, openedMs: number, closedMs: number): WindowSpan {
   const follows = endedMs !== null && Math.abs(openedMs - endedMs) <= MOVED_MS_MAX && endedMs < closedMs;
   const startMs = follows ? endedMs : openedMs;

@@ -1,5 +1,5 @@
-// The node folds its workers' deltas of one second into one window. Gauges are levels of different endpoints, so they
-// are summed over workers; everything else merges as it does over time. The order of the deltas does not matter.
+// Merges the one-second deltas of a node's workers into one window. Gauges describe different endpoints on each worker,
+// so they are summed; all other metrics merge as they do over time. The order of the deltas does not matter.
 
 import { keptSample } from './error-sample.ts';
 import { createHistogram, encode, extremesOf, mergeEncoded } from './histogram.ts';
@@ -12,7 +12,7 @@ export interface WorkerDelta {
   readonly load: readonly GroupLoad[];
 }
 
-/** What holds on in a second of which a worker has not spoken yet: its levels as it last told them. */
+/** Returns the values to carry over for a worker that has not reported this second yet: its last gauge levels and load. */
 export const levelsOf = ({ series, load }: WorkerDelta): WorkerDelta => ({
   series: series.flatMap((one) => {
     if (one.data.kind !== 'gauge') return [];
@@ -91,7 +91,7 @@ function mergeLoad(all: readonly GroupLoad[]): GroupLoad[] {
   return [...byGroup.values()];
 }
 
-/** What a window carries of its second, from the deltas of all workers of the node. */
+/** Merges the deltas of all of a node's workers into the content of one window. */
 export function mergeWorkerDeltas(deltas: readonly WorkerDelta[]): WorkerDelta {
   return {
     series: mergeSeries(deltas.flatMap((delta) => delta.series)),

@@ -1,7 +1,7 @@
-// Memory of a SIP endpoint with media: what a worker's resident set grows by from 200 to 2,200 established calls with
-// audio both ways, per call, each after garbage was collected, in two workers of their own. Peers are SIPp's uas and
-// echo.c, so nothing of the other end is in it. Resident memory counts everything: heap, buffers outside it, sockets'
-// bookkeeping in the process; what the kernel holds for a socket is not in it.
+// Measures the memory per SIP endpoint with media: the growth of a worker's resident set from 200 to 2,200 established
+// calls with two-way audio, each in a fresh worker and after garbage collection. The peers are SIPp's uas and echo.c,
+// so the far end is not included. Resident memory covers the heap, off-heap buffers and socket state in the process,
+// but not the kernel's socket memory.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -11,7 +11,7 @@ import { describeCores, HOST, type Lab, root, sleep, withLab } from './media/lab
 import { requireStanding, startSipWorker } from './media/sip-worker.ts';
 import { requireSipp, startUas } from './media/sipp.ts';
 
-export const about = 'resident memory of one SIP endpoint with audio, established, in a worker';
+export const about = 'resident memory per established SIP endpoint with audio, in a worker';
 
 const UAS_PORT = 5_070;
 const ECHO_PORT = 21_000;
@@ -54,6 +54,6 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     }
     return kilobytes;
   });
-  if (figures[1] !== undefined) out(`with ports of its own: ${figures[1].toFixed(1)} kB an endpoint`);
+  if (figures[1] !== undefined) out(`with dedicated ports: ${figures[1].toFixed(1)} kB per endpoint`);
   return { figure: figures[0]!, unit: 'kB/endpoint', baseline: null, reach: REACH_KB, better: 'lower' };
 }

@@ -1,6 +1,7 @@
-// What SRTP costs a call: the `sip` endpoint type in a real worker, 50 packets a second both ways and all statistics, with
-// `srtp: sdes` and without. Both call SIPp's uas and speak with echo.c on the other core; every packet is sealed, and
-// opened when it comes back. Calls per core are calls over cores used at one load.
+// Measures the CPU cost of SRTP: the `sip` endpoint type in a real worker, at 50 packets per second each way with all
+// statistics, with and without `srtp: sdes`. Both call SIPp's uas and exchange media with echo.c on the other core, so
+// every packet is encrypted and then decrypted on its return. The result is the number of calls divided by the cores
+// used at a fixed load.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -11,7 +12,7 @@ import { alternate, type Contender } from './media/rounds.ts';
 import { requireStanding, startSipWorker } from './media/sip-worker.ts';
 import { requireSipp, startUas } from './media/sipp.ts';
 
-export const about = 'secure SIP calls (srtp: sdes) that one core holds, against plain ones';
+export const about = 'secure SIP calls (srtp: sdes) per core, against plain ones';
 
 const UAS_PORT = 5_070;
 const ECHO_PORT = 21_000;
@@ -38,7 +39,8 @@ async function measure(lab: Lab, srtp: 'off' | 'sdes', seconds: number): ReturnT
   for (const each of [worker, uas, echo]) await each.stop('SIGKILL');
   requireStanding(tally, CALLS);
   const received = Math.round((tally.sum(METRICS.packetsReceived) * 1000) / elapsedMs);
-  if (received < 0.9 * CALLS * PACKETS_A_SECOND) throw new Error(`srtp ${srtp}: ${CALLS} calls received only ${received} packets a second`);
+  if (received < 0.9 * CALLS * PACKETS_A_SECOND)
+    throw new Error(`srtp ${srtp}: ${CALLS} calls received only ${received} packets per second`);
   const cores = (cpuSeconds * 1000) / elapsedMs;
   return { figure: CALLS / cores, words: `${CALLS} calls at ${cores.toFixed(3)} core, received ${received} packets/s` };
 }

@@ -1,8 +1,9 @@
-// start-skew: how far apart nodes do what is planned for the same moment. Four nodes run a staircase: at each step
-// several endpoints are due at the same instant of swarm time, and an observer in front of the target writes down when
-// the first request of each one comes. An endpoint's skew is its distance from the first of its step, whichever node
-// that was; so it holds the error of the nodes' clocks, the lateness of timers, connecting, and the code's first run.
-// The baseline is the same distance within one node, where no clocks have to agree.
+// start-skew: measures how far apart nodes execute what is planned for the same moment. Four nodes run a staircase with
+// several endpoints due at each step, and the target records when each endpoint's first request arrives.
+//
+// An endpoint's skew is its delay after the first of its step, on any node, so it includes clock error, timer lateness,
+// connection setup and cold code. The baseline is the same delay within one node, where no clock synchronization is
+// involved.
 
 import { join } from 'node:path';
 import { out } from '../../node/adapters/terminal.ts';
@@ -12,7 +13,7 @@ import { type RecordingTarget, startRecordingTarget } from './kit/recording-targ
 import { readEvidence } from './kit/run-evidence.ts';
 import { kill, type SwarmKit, statusOf, until, withSwarmKit } from './kit/swarm-kit.ts';
 
-export const about = 'distance between nodes of one machine at the same planned moment, p99; against within one node';
+export const about = 'p99 start skew between nodes on one machine, against the skew within one node';
 
 const NODES = 4;
 const PER_STEP = 12;
@@ -50,12 +51,12 @@ function startsIn(folder: string, target: RecordingTarget): Start[] {
     if (seen.has(endpoint)) return [];
     seen.add(endpoint);
     const node = claimants.get(`${shardOf(endpoint)}.1`);
-    if (node === undefined) throw new Error(`nobody claimed the shard of endpoint ${endpoint}`);
+    if (node === undefined) throw new Error(`no node claimed the shard of endpoint ${endpoint}`);
     return [{ step: Math.floor(endpoint / PER_STEP), node, atMs }];
   });
 }
 
-/** Of each start but the first of its set, how long after that first one. */
+/** Returns the delay of each start after the first of its set, excluding that first one. */
 function distances(starts: readonly Start[], setOf: (start: Start) => string | number): number[] {
   return [...Map.groupBy(starts, setOf).values()].flatMap((set) => {
     const [first = 0, ...rest] = set.map(({ atMs }) => atMs).sort((one, other) => one - other);
@@ -63,7 +64,7 @@ function distances(starts: readonly Start[], setOf: (start: Start) => string | n
   });
 }
 
-/** How far each node is from the whole on average: what its idea of swarm time, and not its timers, adds. */
+/** Prints each node's median offset, which reflects its swarm time estimate and not its timers. */
 function showBias(starts: readonly Start[]): void {
   const firsts = new Map(
     [...Map.groupBy(starts, ({ step }) => step)].map(([step, set]) => [step, Math.min(...set.map(({ atMs }) => atMs))]),

@@ -1,10 +1,11 @@
-// swarm-1000: 1,000 load nodes in six regions, in the simulator with its cost model (tools/sim/costs.ts) and all checkers.
-// An observer founds the swarm and hands over to five dedicated voters in different regions. The swarm is given three hours
-// of history, then loses a region with one of its voters, and 20 s later its coordinator. The figure is the number of seeds
-// that miss a goal. The first seed is played until every node has exited, and the others until the verdict.
+// swarm-1000: simulates 1,000 load nodes in six regions, with the simulator's cost model (tools/sim/costs.ts) and all
+// checkers. An observer founds the swarm and hands over to five dedicated voters in different regions. The swarm gets
+// three hours of history, then loses a region with one of its voters, and 20 s later its coordinator. The result is the
+// number of random seeds that miss a goal. The first seed runs until every node has exited, and the others until the
+// verdict.
 //
-// SWARM_NODES, SWARM_SEEDS and SWARM_VOTERS in the environment change the size. SWARM_VOTERS=0 is the plain shape: one
-// seed and joins, of which the seed makes some voters. `npm run sim:swarm -- --seed S` tells the story of one seed.
+// SWARM_NODES, SWARM_SEEDS and SWARM_VOTERS change the size. With SWARM_VOTERS=0, there is a single seed node that
+// picks voters among the joined nodes. `npm run sim:swarm -- --seed S` prints the events of one random seed.
 
 import { availableParallelism } from 'node:os';
 import { environmentVariable } from '../../node/adapters/environment.ts';
@@ -13,7 +14,7 @@ import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { describeSwarm, missedGoals, SWARM_1000, type SwarmResult } from '../sim/swarm-run.ts';
 import { runSwarmInThread } from '../sim/swarm-thread.ts';
 
-export const about = 'simulated swarms of 1,000 nodes that miss a goal when they lose a region and their coordinator, of 20';
+export const about = 'simulated 1,000-node swarms, out of 20, that miss a goal after losing a region and their coordinator';
 export const minutesMax = 90;
 
 const QUICK = { nodes: 100, seeds: 2 };
@@ -23,7 +24,7 @@ const THREADS_MAX = 2;
 
 function setting(name: string, fallback: number, min: number): number {
   const text = environmentVariable(name) ?? String(fallback);
-  if (!/^\d+$/.test(text) || Number(text) < min) throw new Error(`${name} needs a whole number of at least ${min}, not '${text}'`);
+  if (!/^\d+$/.test(text) || Number(text) < min) throw new Error(`${name} must be a whole number of at least ${min}, not '${text}'`);
   return Number(text);
 }
 
@@ -37,7 +38,7 @@ function describeRanges(results: readonly SwarmResult[]): string {
     `the load runs after the last boot: ${range((result) => result.startAfterBootMs, 1e-3, ' s')}`,
     `a successor leads after: ${range((result) => result.successorMs, 1e-3, ' s')}`,
     `connections of a load node, median: ${range((result) => result.connectionsMedian, 1, '')}`,
-    `connections of a load node, most: ${range((result) => result.connectionsMax, 1, '')}`,
+    `connections of a load node, maximum: ${range((result) => result.connectionsMax, 1, '')}`,
     `the seed sends while the swarm forms: ${range((result) => result.seedSentBytes, 1e-6, ' MB')}`,
     `utilization of the coordinator's event loop: ${range((result) => result.loopUtilization, 100, ' %')}`,
     `utilization of the busiest statistics thread: ${range((result) => result.statisticsUtilization, 100, ' %')}`,

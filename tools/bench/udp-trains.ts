@@ -1,12 +1,12 @@
-// udp-trains: what segmentation offload (UDP GSO) gains for video. Frames of six packets go to one port on loopback, as
-// trains and as single packets, both in batches of sendmmsg; rounds of either take turns. The time is that of the whole
-// process, so the receiving is in it, and only packets that arrived count.
+// udp-trains: measures the gain from UDP segmentation offload (GSO) for video. Six-packet frames are sent to one
+// loopback port in sendmmsg batches, alternately with and without offload. The CPU time is that of the whole process,
+// so it includes receiving, and only packets that arrived count.
 
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { createUdpNetwork } from '../../node/media/udp-network.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 
-export const about = 'video packets sent and received a core-second with segmentation offload, against without';
+export const about = 'video packets sent and received per CPU second, with and without segmentation offload';
 
 const FRAME = [1200, 1200, 1200, 1200, 1200, 700].map((bytes) => new Uint8Array(bytes));
 const FRAMES_A_TURN = 10;

@@ -1,9 +1,10 @@
-// upload-1g: what collecting 1 GB of logs costs the machine that writes them. Four files grow by 1 GB within a minute,
-// which is far more than a node logs; a process of its own follows, packs and uploads them to an S3 server (another
-// process, not counted) while they grow, and is whole at the end by the manifest. Its CPU time, start included, is
-// taken as a share of one core over that time, its memory as the highest resident set. The baseline is what the
-// system's tools take for the same bytes after the run: `gzip -1` and `cp`, over the same time. The final line is about
-// whichever of CPU and memory came closest to its limit.
+// upload-1g: measures the cost of collecting 1 GB of logs on the machine that writes them. Four files grow by 1 GB
+// within a minute, far more than a node logs. A separate process tails, compresses and uploads them to an S3 server
+// (another process, not counted), and the manifest confirms that nothing is missing.
+//
+// CPU time, including startup, is reported as a percentage of one core, and memory as the peak resident set. The
+// baseline is `gzip -1` and `cp` on the same bytes, over the same duration. The final line reports whichever of CPU and
+// memory is closer to its limit.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
@@ -19,7 +20,7 @@ import { createRuntimeClock, wait } from '../../node/runtime/runtime-clock.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import type { UploadCost } from './kit/upload-node.ts';
 
-export const about = 'CPU and memory of collecting 1 GB of growing logs into an S3 store; against gzip and cp of the system';
+export const about = "CPU and memory for collecting 1 GB of growing logs into an S3 store, against the system's gzip and cp";
 
 const CPU_PERCENT_REACH = 30;
 const MEMORY_MB_REACH = 150;
@@ -44,7 +45,7 @@ function start(file: string, args: readonly string[], additions: Readonly<Record
     process: child,
     async line() {
       const { value, done } = await lines.next();
-      if (done) throw new Error(`${file} ended`);
+      if (done) throw new Error(`${file} exited`);
       return value;
     },
     end() {
@@ -54,7 +55,7 @@ function start(file: string, args: readonly string[], additions: Readonly<Record
   };
 }
 
-/** Log lines as a node writes them: mostly the same words, with numbers and ids that are not. */
+/** Generates realistic log lines: mostly repeated text, with varying numbers and IDs. */
 function logChunk(seed: number): Buffer {
   const random = createRng(seed);
   const lines: string[] = [];
@@ -68,7 +69,7 @@ function logChunk(seed: number): Buffer {
   return Buffer.from(lines.join(''));
 }
 
-/** Appends to the files in turn, evenly over the time. */
+/** Appends to the files in rotation, at a constant rate. */
 async function writeLogs(folder: string, { bytes, seconds }: { bytes: number; seconds: number }): Promise<number> {
   const chunks = Array.from({ length: 16 }, (_, seed) => logChunk(seed + 1));
   const files = Array.from({ length: FILES }, (_, index) => openSync(join(folder, `worker-${index}.log`), 'a'));
@@ -82,7 +83,7 @@ async function writeLogs(folder: string, { bytes, seconds }: { bytes: number; se
   return written;
 }
 
-/** CPU seconds of gzip and cp for all files, as bash's `times` counts its children. */
+/** Returns the CPU seconds of gzip and cp for all files, as bash's `times` reports them. */
 function systemTools(folder: string, copyFolder: string): number {
   const script = 'for f in "$1"/*.log; do gzip -1 -c "$f" >"$f.packed" && cp "$f.packed" "$2"/ || exit 1; done; times';
   const { stdout, status } = spawnSync('bash', ['-c', script, 'bash', folder, copyFolder], { encoding: 'utf8' });
@@ -120,7 +121,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   );
   const percent = (cost.cpuS / cost.wallS) * 100;
   const toolsPercent = (toolsS / cost.wallS) * 100;
-  const sent = `${(written / 1e6).toFixed(0)} MB of logs, ${(cost.sentBytes / 1e6).toFixed(0)} MB packed in ${cost.files} files`;
+  const sent = `${(written / 1e6).toFixed(0)} MB of logs, ${(cost.sentBytes / 1e6).toFixed(0)} MB compressed in ${cost.files} files`;
   out(
     `${sent}; ${cost.cpuS.toFixed(2)} s of CPU in ${cost.wallS.toFixed(1)} s: ${percent.toFixed(1)} % of a core; at most ${cost.residentMbMax.toFixed(0)} MB resident`,
   );

@@ -1,6 +1,6 @@
-// What one more viewer costs a swarm that has few or very many of them: memory in the workers of its two nodes, and what
-// the nodes say to each other. Both should stay as they are. Each size is a run of its own, as a user starts it; an
-// empty worker is what the workers weigh before anybody joins.
+// Measures how the cost per viewer scales from few to many viewers: the memory in the workers of two nodes, and the
+// control traffic between the nodes. Both should stay constant. Each size is a separate run, started as a user would,
+// and the memory of a worker before any viewer joins is subtracted.
 
 import { join } from 'node:path';
 import { out } from '../../node/adapters/terminal.ts';
@@ -11,12 +11,12 @@ import { type Lab, residentBytesOf, withLab } from './media/lab.ts';
 import { lastCounts } from './websocket/audience.ts';
 import { startSpokenWebcast, webcastOf } from './websocket/webcast-run.ts';
 
-export const about = 'memory a viewer, and what nodes say to each other, from 1,000 to 100,000 viewers of a webcast';
+export const about = 'memory per viewer and control traffic between nodes, from 1,000 to 100,000 webcast viewers';
 export const minutesMax = 30;
 
 const NODES = ['node-1', 'node-2'];
 const JOIN_PER_S = 2_000;
-/** Less than this much more is noise of a shared machine. */
+/** Growth below this factor is noise on a shared machine. */
 const REACH = 1.25;
 
 interface Step {
@@ -28,7 +28,7 @@ interface Step {
 
 const workersOf = (nodes: readonly StatusView[]): number[] => nodes.flatMap(({ workerPids }) => workerPids);
 const weigh = (nodes: readonly StatusView[]): number => workersOf(nodes).reduce((sum, pid) => sum + residentBytesOf(pid), 0);
-/** What one sends another receives. */
+/** Counts only sent bytes, because every byte sent is also received. */
 const saidBytes = (nodes: readonly StatusView[]): number => nodes.reduce((sum, { counters }) => sum + (counters.wireOutBytes ?? 0), 0);
 
 async function measure(lab: Lab, kit: SwarmKit, viewers: number, watchS: number): Promise<Step> {
@@ -60,7 +60,7 @@ async function measure(lab: Lab, kit: SwarmKit, viewers: number, watchS: number)
   };
   out(
     `  ${step.held} of ${viewers} viewers held by ${workers} workers: ${(step.bytesEach / 1000).toFixed(1)} kB each, ` +
-      `nodes say ${(step.controlBytesPerS / 1000).toFixed(1)} kB/s`,
+      `control traffic ${(step.controlBytesPerS / 1000).toFixed(1)} kB/s`,
   );
   await run.ended;
   await server.stop('SIGKILL');
@@ -74,8 +74,8 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   }
   const [first, last] = [steps[0] as Step, steps.at(-1) as Step];
   const unheld = steps.filter(({ viewers, held }) => held < viewers);
-  if (unheld.length > 0) out(`not all were held: ${unheld.map(({ viewers }) => viewers).join(', ')}`);
-  // A thousand viewers weigh less than an empty worker's memory varies by.
+  if (unheld.length > 0) out(`not all viewers stayed connected at these sizes: ${unheld.map(({ viewers }) => viewers).join(', ')}`);
+  // Compare memory with the previous size, because 1,000 viewers use less than an idle worker's memory varies.
   const figure = Math.max(last.bytesEach / (steps.at(-2) as Step).bytesEach, last.controlBytesPerS / first.controlBytesPerS);
   return { figure, unit: 'times that of fewer viewers, memory or traffic', baseline: 1, reach: REACH, better: 'lower' };
 }

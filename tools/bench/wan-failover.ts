@@ -1,13 +1,16 @@
-// wan-failover: real nodes in network namespaces, with round trips of 300 ms and 1 % loss in each direction. The operator
-// and the load nodes are behind NAT without a forwarded port. A repetition is two runs (wan-failover/runs.ts):
-// - under `terminate`, with three hours of windows from each load node: the coordinator is paused for 3 and 8 s and loses
-//   its link for 3 and 8 s, while the operator sleeps for 60 s and wakes with another address. No load may be lost. Then
-//   the coordinator is killed: the operator must have the whole report within 30 s, and every node must exit with 112;
-// - under `reelect`: the coordinator is killed, no load may be lost, and the run must pass.
-// Load is judged at the target. The quick form is one repetition with ten minutes of windows and without the stalls.
-// The history crosses the network before it is impaired. It lies before T0, so it is in the totals but not in the charts.
-// Sizes: QUILT_WAN_REPETITIONS, QUILT_WAN_SIDE_BY_SIDE, QUILT_WAN_VOTERS, QUILT_WAN_LOAD_NODES. The windows of the history
-// have 1 kB, and 11 kB in the last QUILT_WAN_LARGE_REPETITIONS, which take far more CPU time.
+// wan-failover: real nodes in network namespaces, with a 300 ms round trip and 1% loss in each direction. The operator
+// and the load nodes are behind NAT without port forwarding. Each repetition has two runs (wan-failover/runs.ts), and
+// load is verified at the target.
+//
+// Under `terminate`, each load node starts with three hours of windows. The coordinator is paused for 3 and 8 s and
+// loses its link for 3 and 8 s, while the operator sleeps for 60 s and wakes with another address; no load may be lost.
+// Then the coordinator is killed: the operator must have the whole report within 30 s, and every node must exit with
+// 112. Under `reelect`, the coordinator is killed, no load may be lost, and the run must pass.
+//
+// The quick form is one repetition with ten minutes of windows and no stalls. The history is delivered before the
+// network is impaired, and lies before T0, so it is in the totals but not in the charts. Sizes are set with
+// QUILT_WAN_REPETITIONS, QUILT_WAN_SIDE_BY_SIDE, QUILT_WAN_VOTERS and QUILT_WAN_LOAD_NODES. History windows have 1 kB,
+// or 11 kB in the last QUILT_WAN_LARGE_REPETITIONS, which take far more CPU time.
 
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { environmentVariable } from '../../node/adapters/environment.ts';
@@ -19,12 +22,11 @@ import { type History, makeHistory, type WindowSize } from './wan-failover/histo
 import { type RecordMs, runWithReelect, runWithTerminate } from './wan-failover/runs.ts';
 import { type SwarmInit, WanSwarm } from './wan-failover/swarm.ts';
 
-export const about =
-  'real nodes at 300 ms, 1 % loss and NAT: repetitions that outlast stalls and an absent operator, and a killed coordinator';
+export const about = 'real nodes at 300 ms, 1 % loss and NAT: repetitions that survive stalls, an absent operator and a killed coordinator';
 export const minutesMax = 45;
 
 const HISTORY_WINDOWS = { full: 3 * 3600, quick: 600 };
-/** Swarms start this far apart, because starting is most of what they cost. */
+/** Delay between swarm starts, because starting is their main CPU cost. */
 const STAGGER_MS = 10_000;
 
 function sizeOf(name: string, otherwise: number, min = 1): number {

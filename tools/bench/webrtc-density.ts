@@ -1,7 +1,9 @@
-// WebRTC participants that a core of the generator holds, with statistics, SRTCP and feedback: at Janus' EchoTest with 50 and
-// 20 packets a second each way, beside node-datachannel; and as subscribers to 1.4 Mbit/s in a VideoRoom. Janus takes several
-// times as much as they do, so as many run as one core of Janus carries, and the figure is their number divided by the
-// processor time of the generator's process. What an idle process costs is in it.
+// Measures WebRTC participants per generator core, with statistics, SRTCP and feedback: against the Janus EchoTest at
+// 50 and 20 packets per second each way, compared with node-datachannel, and as subscribers to 1.4 Mbit/s in a
+// VideoRoom.
+//
+// Janus needs several times more CPU than the participants, so the count is what one Janus core can serve. The result
+// is that count divided by the generator process's CPU usage, including its idle overhead.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -10,20 +12,20 @@ import { measureDeltas } from './media/deltas.ts';
 import { describeCores, root, sleep } from './media/lab.ts';
 import { groupOf, STEADY, startParticipants, withJanus } from './webrtc/at-janus.ts';
 
-export const about = 'WebRTC participants that a core holds at Janus, against node-datachannel';
+export const about = 'WebRTC participants per core at Janus, against node-datachannel';
 
 const ECHOED = { count: 200, packetsPerS: 70 };
 const LIBRARY_COUNT = 100;
 const WATCHING = { count: 80, packetsPerS: 180 };
 const RAMP_S = 4;
-/** With less of the packets, another load was measured than is said. */
+/** With fewer packets received, the measured load would not be the stated one. */
 const RECEIVED_SHARE_MIN = 0.95;
 
 function perCore(what: string, count: number, cores: number, receivedShare: number): number {
   out(
-    `${what}: ${count} take ${cores.toFixed(3)} cores, ${Math.round(count / cores)} a core; ${(100 * receivedShare).toFixed(1)} % of the packets came`,
+    `${what}: ${count} use ${cores.toFixed(3)} cores, ${Math.round(count / cores)} per core; ${(100 * receivedShare).toFixed(1)} % of the packets arrived`,
   );
-  if (receivedShare < RECEIVED_SHARE_MIN) throw new Error('this machine does not carry Janus and so many beside it');
+  if (receivedShare < RECEIVED_SHARE_MIN) throw new Error('this machine cannot run both Janus and this many participants');
   return count / cores;
 }
 
@@ -60,7 +62,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   }));
   const baseline = await library(seconds);
   if (!quick)
-    await ours('subscribers to 1.4 Mbit/s (reach 150)', WATCHING, seconds, (url) => {
+    await ours('subscribers to 1.4 Mbit/s (goal 150)', WATCHING, seconds, (url) => {
       const janus = { url, plugin: 'videoroom', room: ROOM };
       return {
         speaker: groupOf(1, 1, { janus, publish: { profile: 'camera-720p', audio: false, video: { adaptive: false } }, subscribe: 0 }),

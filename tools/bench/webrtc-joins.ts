@@ -1,6 +1,7 @@
-// Joins for a second of one core: each with a WebSocket of its own to Janus, session, offer and answer, ICE and DTLS. They
-// arrive as fast as one core of Janus takes them and leave after a second, which is in the processor time too. Beside it what
-// the worker's resident set grows by from a few to many who stay, with a frame a second, after garbage was collected.
+// Measures WebRTC joins per CPU second. Each join has its own WebSocket to Janus, a session, an offer and answer, ICE
+// and DTLS. Participants arrive as fast as one Janus core accepts them and leave after a second, which is included in
+// the CPU time. It also measures the worker's resident memory per participant at one frame per second, after garbage
+// collection.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -8,7 +9,7 @@ import { measureDeltas } from './media/deltas.ts';
 import { describeCores, root, sleep } from './media/lab.ts';
 import { groupOf, startParticipants, withJanus } from './webrtc/at-janus.ts';
 
-export const about = 'WebRTC joins at Janus for a second of one core, and the memory of a participant';
+export const about = 'WebRTC joins at Janus per CPU second, and the memory per participant';
 
 const PER_S = 60;
 const FEW = 180;
@@ -22,10 +23,10 @@ const joinsPerCoreSecond = (seconds: number): Promise<number> =>
     const worker = await startParticipants(lab, janus, { people: { type: 'webrtc', load, stay: '1s', behavior: behaviorAt(janus.url) } });
     await sleep(seconds * 1000);
     const { cpuSeconds, tally } = await measureDeltas(worker, seconds);
-    if (tally.errors.length > 0) throw new Error(`not all have connected: ${JSON.stringify(tally.errors.slice(0, 3))}`);
+    if (tally.errors.length > 0) throw new Error(`some participants failed to connect: ${JSON.stringify(tally.errors.slice(0, 3))}`);
     const connected = tally.count('webrtc_join');
     out(
-      `${connected} connected in ${seconds} s, p99 ${tally.percentile('webrtc_join', 99).toFixed(0)} ms; ${cpuSeconds.toFixed(2)} s of processor`,
+      `${connected} connected in ${seconds} s, p99 ${tally.percentile('webrtc_join', 99).toFixed(0)} ms; ${cpuSeconds.toFixed(2)} s of CPU`,
     );
     return connected / cpuSeconds;
   });
@@ -46,7 +47,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const figure = await joinsPerCoreSecond(quick ? 8 : 15);
   if (!quick) {
     const bytes = ((await residentBytes(MANY)) - (await residentBytes(FEW))) / (MANY - FEW);
-    out(`memory: ${(bytes / 1000).toFixed(1)} kB a participant (reach 60)`);
+    out(`memory: ${(bytes / 1000).toFixed(1)} kB per participant (goal 60)`);
   }
   return { figure, unit: 'joins/core-second', baseline: null, reach: 200, better: 'higher' };
 }

@@ -1,13 +1,13 @@
-// Processor time of a received frame: a worker whose viewers measure delivery, against a bare client on the `ws` package
-// that counts, with as many connections and as many messages. A ping and its pong for each message are in the time of
-// both. Rounds alternate, and medians are compared.
+// Measures the CPU time per received frame in a worker whose viewers measure delivery, against a bare `ws` client that
+// only counts, with the same connections and messages. Both include one ping and pong per message. Rounds alternate,
+// and the medians are compared.
 
 import { out } from '../../node/adapters/terminal.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
 import { describeCores, withLab } from './media/lab.ts';
 import { type Audience, holdByWorker, holdByWs } from './websocket/audience.ts';
 
-export const about = 'processor time of a frame that a held viewer receives, against a bare client on the ws package';
+export const about = 'CPU time per frame that a viewer receives, against a bare client on the ws package';
 
 const REACH_RATIO = 0.7;
 const INIT = { viewers: 4_000, everyMs: 2_000, joinPerS: 1_000 };
@@ -24,7 +24,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     for (let round = 0; round < rounds; round++) {
       ours.push(usOf(await holdByWorker(lab, init, seconds)));
       theirs.push(usOf(await holdByWs(lab, init, seconds)));
-      out(`  worker ${ours.at(-1)?.toFixed(1)} µs a frame, bare ws ${theirs.at(-1)?.toFixed(1)}`);
+      out(`  worker ${ours.at(-1)?.toFixed(1)} µs per frame, bare ws ${theirs.at(-1)?.toFixed(1)}`);
     }
     const [figure, baseline] = [quantile(ours, 0.5), quantile(theirs, 0.5)];
     return { figure, unit: 'us/frame', baseline, reach: REACH_RATIO, reachIs: 'ratio', better: 'lower' };

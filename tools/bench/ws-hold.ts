@@ -1,6 +1,7 @@
-// A webcast of 100,000 viewers from one machine: `quilt-swarm run` as a user starts it, each viewer with a connection of
-// its own that is held, pings answered, and a speaker whose message every ten seconds all of them hear. The server is a C
-// program beside it, which counts what it sent; both sides are compared. The figure is how many were held to the end.
+// Runs a webcast with 100,000 viewers from one machine, with `quilt-swarm run` as a user would. Each viewer keeps its
+// own connection open and responds to pings, and a speaker broadcasts a message every ten seconds. The server is a C
+// program on the same machine, and its counts are compared with the generator's. The result is the number of viewers
+// that stayed connected to the end.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,10 +13,10 @@ import { type Program, withLab } from './media/lab.ts';
 import { countsOf, type WebcastCounts } from './websocket/audience.ts';
 import { startSpokenWebcast, webcastOf } from './websocket/webcast-run.ts';
 
-export const about = 'viewers of a webcast that one machine holds, each on a connection of its own, with the server beside it';
+export const about = 'webcast viewers that one machine keeps connected, each on its own connection, with the server on the same machine';
 export const minutesMax = 30;
 
-/** The server's counts of every second, until it is stopped. */
+/** Collects the server's per-second counts until it is stopped. */
 function watch(server: Program): { readonly seconds: WebcastCounts[] } {
   const seconds: WebcastCounts[] = [];
   const next = (): unknown =>
@@ -40,9 +41,9 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       const most = seconds.reduce((peak, each) => (each.open > peak.open ? each : peak));
       const last = seconds.at(-1) as WebcastCounts;
       const joins = Math.max(...seconds.map((each, index) => each.accepted - (seconds[index - 1]?.accepted ?? 0)));
-      out(`server: ${JSON.stringify(last)}; ${most.open} at once, ${joins} joined in the busiest second`);
+      out(`server: ${JSON.stringify(last)}; ${most.open} concurrent, ${joins} joined in the busiest second`);
       for (const { message } of summary.verdict.reasons) out(message);
-      // Who was lost came back, and would be counted twice.
+      // Subtract lost viewers, because they reconnected and would be counted twice.
       return { figure: Math.max(0, most.open - 1 - last.lost), unit: 'viewers', baseline: null, reach: size.viewers, better: 'higher' };
     }),
   );

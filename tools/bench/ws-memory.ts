@@ -1,6 +1,6 @@
-// Memory of a held viewer: what a worker's resident set grows by from few to many viewers of a webcast, per viewer, each
-// after garbage was collected, in workers of their own. Everything is in it: the endpoint, its life and its connection;
-// what the kernel holds for a socket is not. Beside it the same on a bare `ws` client and on tsung, with fewer.
+// Measures the memory per idle webcast viewer: the growth of a worker's resident set from few to many viewers, each in
+// a fresh worker and after garbage collection. It includes the endpoint, its session and its connection, but not the
+// kernel's socket memory. A bare `ws` client and Tsung are measured the same way, with fewer viewers.
 
 import { out } from '../../node/adapters/terminal.ts';
 import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
@@ -9,7 +9,7 @@ import { describeCores, withLab } from './media/lab.ts';
 import { type Audience, holdByWorker, holdByWs } from './websocket/audience.ts';
 import { holdByTsung } from './websocket/tsung.ts';
 
-export const about = 'resident memory of one held WebSocket viewer in a worker, against a bare client on the ws package';
+export const about = 'resident memory per connected WebSocket viewer in a worker, against a bare client on the ws package';
 
 const REACH_KB = 6;
 const JOIN_PER_S = 1_000;
@@ -31,7 +31,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     out(`  a worker, ${few} to ${many} viewers: ${figure.toFixed(2)} kB each`);
     const baseline = growthKb(await holdByWs(lab, of(few), 1), await holdByWs(lab, of(manyWs), 1), manyWs - few);
     out(`  bare ws, ${few} to ${manyWs} connections: ${baseline.toFixed(2)} kB each`);
-    if (quick || findExecutable('tsung') === undefined) out('  tsung: in a full run, where it is installed');
+    if (quick || findExecutable('tsung') === undefined) out('  tsung: measured only in a full run, if it is installed');
     else {
       const tsung = growthKb(await holdByTsung(lab, of(few)), await holdByTsung(lab, of(manyWs)), manyWs - few);
       out(`  tsung, ${few} to ${manyWs} users: ${tsung.toFixed(2)} kB each`);

@@ -1,28 +1,28 @@
-// A small network on one machine: a switch and hosts, each a network namespace, with IPv4 and IPv6 and no way out. The
-// namespaces have no names. A process that reads from our pipe holds each, so they end with us however we end, and the
-// machine's own network is never touched. Without the right to make them they lie in a user namespace.
+// A small isolated network on one machine: a switch and hosts, each in an anonymous network namespace with IPv4 and
+// IPv6. Each namespace is held by a process that reads from a pipe, so it disappears however this process exits, and
+// the machine's own network is never touched. Without root, the namespaces are created in a user namespace.
 
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { systemPath } from '../../node/adapters/environment.ts';
 
 export interface LabHost {
-  /** Of a process in its namespace. */
+  /** PID of a process in the host's namespace. */
   readonly pid: number;
   readonly address: string;
   readonly address6: string;
-  /** The words before a command that is to run there. */
+  /** Prefix that runs a command on this host. */
   readonly inside: readonly [string, ...string[]];
-  /** What the program printed; throws when it fails. */
+  /** Runs a command and returns its output. Throws if it fails. */
   run(command: readonly string[], input?: string): string;
 }
 
 export interface LabNetwork {
-  /** The switch, which is a host too. */
+  /** The switch, which is also a host. */
   readonly hub: LabHost;
-  /** Its interface is eth0. */
+  /** Adds a host whose interface is eth0. */
   addHost(): Promise<LabHost>;
-  /** In a network of its own behind `host`, which forwards for it. One a host. */
+  /** Adds a container in a separate subnet behind `host`, which forwards for it. At most one per host. */
   addContainer(host: LabHost): Promise<LabHost>;
   close(): void;
 }
@@ -36,13 +36,15 @@ const succeeds = (...command: string[]): boolean => spawnSync('env', [...WITH_SB
 const findWay = () =>
   [AS_ROOT, AS_USER].find(({ unshare }) => succeeds('unshare', ...unshare, '--net', 'ip', 'link', 'add', 'type', 'veth'));
 
-/** What this machine needs for a lab in which faults can be played; empty when nothing. */
+/** Returns the prerequisites that this machine lacks for a fault injection lab, or an empty string. */
 export function missingForNetwork(): string {
   if (process.platform !== 'linux') return 'Linux, for its network namespaces';
   const packages = { nsenter: 'util-linux', ip: 'iproute2', nft: 'nftables' };
   const missing = Object.entries(packages).filter(([program]) => !succeeds(program, '-V'));
   if (missing.length > 0) return missing.map(([program, name]) => `${program} (install ${name})`).join(' and ');
-  return findWay() === undefined ? 'network namespaces with veth: be root (in a container: --privileged), or allow user namespaces' : '';
+  return findWay() === undefined
+    ? 'network namespaces with veth: run as root (in a container: --privileged), or allow user namespaces'
+    : '';
 }
 
 const addressesOf = (network: number, index: number) => ({
@@ -66,7 +68,7 @@ export async function openNetwork(): Promise<LabNetwork> {
   const holders: ChildProcess[] = [];
 
   const hold = async (unshare: readonly string[], addresses: Addresses): Promise<LabHost> => {
-    // Detached, so that at Ctrl-C the network outlasts those who still have to say goodbye over it.
+    // Detached, so that after Ctrl-C the network outlives the processes that still shut down over it.
     const holder = spawn('env', [...unshare, '--net', 'sh', '-c', 'echo && exec cat'], {
       detached: true,
       stdio: ['pipe', 'pipe', 'inherit'],
@@ -74,7 +76,7 @@ export async function openNetwork(): Promise<LabNetwork> {
     holders.push(holder);
     await once(holder.stdout, 'readable');
     const { pid } = holder;
-    if (pid === undefined || holder.stdout.read() === null) throw new Error('no further network namespace could be made');
+    if (pid === undefined || holder.stdout.read() === null) throw new Error('cannot create another network namespace');
     const enter = ['--target', String(pid), ...way.enter, '--net', ...WITH_SBIN];
     const run: LabHost['run'] = (command, input = '') =>
       execFileSync('nsenter', [...enter, ...command], { input, encoding: 'utf8', stdio: 'pipe' });
@@ -82,7 +84,7 @@ export async function openNetwork(): Promise<LabNetwork> {
   };
 
   const hub = await hold(['unshare', ...way.unshare], addressesOf(0, 1));
-  // Without an address of its own a bridge takes that of a port, and changes it when another comes.
+  // Without a fixed MAC address, a bridge takes that of a port and changes it when a port is added.
   ip(hub, 'link add switch address 02:77:00:00:00:01 type bridge mcast_snooping 0', ...bringUp('switch', hub));
 
   return {

@@ -1,5 +1,6 @@
-// A swarm with scouts in a lab network, started by the commands that a user would type: a seed and one load node on the
-// hub, and a scout on each host. The hosts share a disk and a host name, so each scout gets a journal and a name of its own.
+// Starts a swarm with scouts in a lab network, with the commands that a user would type: a seed and one load node on
+// the hub, and a scout on each host. The hosts share a disk and a host name, so each scout gets a separate journal and
+// name.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +20,7 @@ export interface ScoutedSwarm {
   readonly runFolder: string;
 }
 
-/** Only the network is a host's own: its processes and disks are the machine's. */
+/** Only network faults are allowed, because the hosts share the machine's processes and disks. */
 const ALLOW = {
   faults: ['bandwidth', 'blip', 'delay', 'dependency', 'dns', 'flap', 'loss', 'partition', 'port'],
   ports: 'all',

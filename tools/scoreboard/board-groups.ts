@@ -12,7 +12,7 @@ const EIGHTHS = ['', '▏', '▎', '▍', '▌', '▋', '▊', '▉'];
 const BAR_MIN = 8;
 const BAR_MAX = 40;
 
-/** Active solid, planned beyond it shaded, the rest dotted. */
+/** Active endpoints are solid, planned ones beyond them are shaded, and the rest is dotted. */
 function bar(active: number, planned: number, peak: number, width: number, style: Style): string {
   const scale = Math.max(peak, planned, active, 1);
   const eighths = Math.round((active / scale) * width * 8);
@@ -48,7 +48,7 @@ export function groupLines(groups: readonly BoardGroup[], columns: number, style
   const cells = groups.map(groupCells);
   const widest = (read: (cell: Cells) => string): number => cells.reduce((width, cell) => Math.max(width, displayWidth(read(cell))), 0);
   const widths = { name: widest(({ name }) => name), type: widest(({ type }) => type), count: widest(({ count }) => count) };
-  // Minimum widths keep columns from dancing while the figures grow.
+  // Minimum widths keep the columns from shifting as the values grow.
   const rateWidth = Math.max(
     9,
     widest(({ rate }) => rate),

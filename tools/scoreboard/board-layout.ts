@@ -7,7 +7,7 @@ export interface Section {
   readonly render: (rows: number) => readonly string[];
 }
 
-/** A section gets up to this many rows, if that many are left. */
+/** Reserves up to `rows` rows for a section, if they are available. */
 export type Claim = readonly [section: Section, rows: number];
 
 /** A list below its title lines. If it does not fit, the last line is `moreLine`, which counts the hidden items. */
@@ -25,8 +25,8 @@ export function listSection(titles: readonly string[], items: readonly string[],
 }
 
 /**
- * Grants the `claims` in their order, then the remaining rows one at a time to each section in turn. Empty lines
- * separate the sections only if everything fits.
+ * Grants the reservations in order, then the remaining rows one at a time to each section in turn. Empty lines separate
+ * the sections only if everything fits.
  */
 export function fitSections(sections: readonly Section[], rows: number, claims: readonly Claim[]): string[] {
   const granted = new Map<Section, number>();

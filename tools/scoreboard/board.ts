@@ -1,6 +1,6 @@
-// Renders the live view: a headline, the groups, the totals, the table by request, media quality, thresholds, problems and
-// keys. No line is wider than the terminal, and board-layout.ts decides what a low terminal leaves out. The same view and
-// size always give the same lines.
+// Renders the live view: a headline, the groups, the totals, the per-request table, media quality, thresholds, problems
+// and keys. No line is wider than the terminal, and dashboard-layout.ts decides what to omit when rows are scarce.
+// Rendering is deterministic.
 
 import { clean } from '../../node/base/clean-text.ts';
 import type { Spending } from '../../node/report/spending.ts';
@@ -35,7 +35,7 @@ const PHASES = {
   sealed: { meaning: 'plain', text: 'the run is over' },
 } as const;
 
-/** Before the load starts the clock is not the plan's, so it has no total. */
+/** Before the load starts, the clock does not measure plan time, so no total is shown. */
 function clockText({ phase, elapsedMs, totalMs }: BoardView, isShort = false): string {
   const isOfPlan = phase !== 'forming' && phase !== 'claiming';
   return totalMs === null || isShort || !isOfPlan ? formatClock(elapsedMs) : `${formatClock(elapsedMs)}/${formatClock(totalMs)}`;
@@ -43,7 +43,7 @@ function clockText({ phase, elapsedMs, totalMs }: BoardView, isShort = false): s
 
 const endpointsText = (view: BoardView): string => `endpoints ${formatCount(view.endpointsActive)}/${formatCount(view.endpointsPlanned)}`;
 
-/** The first coordinator of a run is not worth a mention; a missing or a newly elected one is. */
+/** Mentions the coordinator only if it is missing or newly elected. */
 function coordinatorText({ coordinator, term, phase }: BoardView): string | null {
   if (coordinator === null) return phase === 'forming' ? null : 'no coordinator';
   return term > 1 ? `coordinator ${truncate(clean(coordinator), 20)} term ${term}` : null;
@@ -75,10 +75,10 @@ function committeeSection({ coordinator, voters }: BoardView, columns: number, s
 export function spendingText({ usd, usdPerHour, limitUsd, usdAtEnd }: Spending): string {
   const limit = limitUsd === null ? '' : ` of ${formatUsd(limitUsd)}`;
   const end = usdAtEnd === undefined ? '' : `, ${formatUsd(usdAtEnd)} at the end`;
-  return `spent ${formatUsd(usd)}${limit}, ${formatUsd(usdPerHour)} an hour${end}`;
+  return `spent ${formatUsd(usd)}${limit}, ${formatUsd(usdPerHour)} per hour${end}`;
 }
 
-/** The operator's changes, the cost, and everything that is wrong. The cost comes early because it cannot be undone. */
+/** The operator's changes, the cost and all problems. The cost comes before the problems because it cannot be undone. */
 function noticeSection({ note, spending, troubles, thresholds }: BoardView, columns: number, style: Style): Section {
   const lines = [
     ...(note === null ? [] : [` ${style.warn(`» ${truncate(clean(note), columns - 3)}`)}`]),
@@ -129,7 +129,7 @@ export function renderBoard(view: BoardView, size: BoardSize, style: Style, opti
   return [headline(view, columns, style), ...lines];
 }
 
-/** The view as one line for logs. */
+/** Renders the view as one line for logs. */
 export function renderPlain(view: BoardView): string {
   const coordinator = coordinatorText(view);
   const groups = isOneGroupWithTotal(view) ? [] : view.groups;

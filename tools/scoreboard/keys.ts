@@ -1,7 +1,6 @@
-// SIPp's keys: + and - change the load by ten per cent of the planned load, p pauses and resumes, q drains, Q stops
-// now. Ctrl-C drains too, and the second one stops, as a signal would: in raw mode the terminal no longer makes a
-// signal of it. Mapping bytes to actions is pure and keeps no state; factors are the operator's running total and are
-// kept by `createLoadControl`.
+// SIPp-style keys: + and - change the load by 10% of the planned load, p pauses and resumes, q drains, and Q stops
+// immediately. Raw mode delivers Ctrl-C as a key, which is treated like the signal. The mapping from input to actions
+// is stateless; `createLoadControl` tracks the current factor.
 
 export type KeyAction = 'more' | 'less' | 'pause' | 'drain' | 'stop-now' | 'interrupt' | 'suspend' | 'help';
 
@@ -9,7 +8,7 @@ export const KEYS_HELP = '+/- change load by 10 % · p pause · q stop gracefull
 
 const ACTIONS: Readonly<Record<string, KeyAction>> = {
   '+': 'more',
-  // The same key without shift, on the keyboards where plus needs it.
+  // The unshifted key on keyboards where + needs Shift.
   '=': 'more',
   '*': 'more',
   '-': 'less',
@@ -26,16 +25,16 @@ const ACTIONS: Readonly<Record<string, KeyAction>> = {
 };
 
 /**
- * An escape sequence (arrows, function keys, mouse reports, alt-key): ignored as a whole, so that its letters do not
- * act as keys.
+ * Matches an escape sequence (arrows, function keys, mouse reports, Alt combinations). It is ignored as a whole, so
+ * that its letters do not act as keys.
  */
 const ESCAPE_SEQUENCE = /^\u001b(?:\[[0-?]*[ -/]*[@-~]|O.|[^\u001b])?/;
-/** Bracketed paste: text from the clipboard is never an order. */
+/** Bracketed paste. Pasted text is never treated as a command. */
 const PASTE = /\u001b\[200~[\s\S]*?(?:\u001b\[201~|$)/g;
-/** A person types a few keys at once; more is a paste that the terminal did not mark. */
+/** Longer input in one chunk is an unbracketed paste, not typing. */
 const KEYS_AT_ONCE_MAX = 8;
 
-/** Actions of one chunk of input, in order. Unknown keys do nothing. */
+/** Returns the actions for one chunk of input, in order. Unknown keys are ignored. */
 export function actionsOf(input: string): KeyAction[] {
   let rest = input.replace(PASTE, '');
   if (rest.length > KEYS_AT_ONCE_MAX && !rest.includes('\u001b')) return [];
@@ -54,18 +53,18 @@ export function actionsOf(input: string): KeyAction[] {
 }
 
 export interface LoadControl {
-  /** The factor that the swarm shall run at after this action; null when nothing changes. */
+  /** Returns the swarm's scale factor after this action, or null if it does not change. */
   readonly factorAfter: (action: KeyAction) => number | null;
   readonly isPaused: () => boolean;
 }
 
 const STEP = 0.1;
-/** ScaleOrder's own limit is 100; a finger that rests on the key must not go there. */
+/** A scale command allows 100, but a held key must not reach that. */
 const FACTOR_MAX = 10;
 
-/** Turns + - p into scale factors. Pausing scales to 0; resuming returns to the factor before. */
+/** Turns the +, - and p keys into scale factors. Pausing scales to 0, and resuming restores the previous factor. */
 export function createLoadControl(): LoadControl {
-  // Counted in steps, so that ten times + and ten times - are exactly 1 again.
+  // Counted in integer steps, so that ten increments and ten decrements return to exactly 1.
   let steps = Math.round(1 / STEP);
   let isPaused = false;
   const move = (by: number): number | null => {

@@ -1,7 +1,8 @@
-// The drivers that put boards on a terminal or into a log: a live one that redraws in place, a plain one with a line
-// every ten seconds, one with a JSON object a second, and one that says nothing. They own no timer: whoever has a view
-// calls `show`. The live one never uses the alternate screen and never clears more than its own lines, so what was
-// printed before stays, and other output goes above the board through `print`.
+// The Scoreboard's output drivers: live (redraws in place), plain (one line every ten seconds), JSON (one object per
+// second) and quiet. They have no timer; the caller invokes `show` for each view.
+//
+// The live driver never uses the alternate screen and clears only its own lines, so earlier output stays. Other output
+// goes above the dashboard through `print`.
 
 import { clean } from '../../node/base/clean-text.ts';
 import type { BoardView } from '../../node/report/summary-types.ts';
@@ -11,11 +12,11 @@ import { createStyle } from './style.ts';
 import { displayWidth } from './text.ts';
 
 export interface Scoreboard {
-  /** Shows this view; called about once a second. */
+  /** Shows this view. Called about once a second. */
   readonly show: (view: BoardView) => void;
-  /** A line that stays, e.g. a warning: above the board where there is one. */
+  /** Prints a persistent line, such as a warning, above the dashboard. */
   readonly print: (line: string) => void;
-  /** Takes the board away and gives the cursor back. Safe to call twice. */
+  /** Removes the dashboard and restores the cursor. Safe to call twice. */
   readonly close: () => void;
 }
 
@@ -24,10 +25,10 @@ export interface ScoreboardInit {
   readonly color: boolean;
   /** The program reads keys from the terminal, so the live view lists them. */
   readonly hasKeys?: boolean;
-  /** Writes text as it is. */
+  /** Writes text unchanged. */
   readonly write: (text: string) => void;
   readonly size: () => BoardSize;
-  /** Calls back when the terminal changed its size; returns how to stop that. */
+  /** Subscribes to terminal resizes. Returns the unsubscribe function. */
   readonly onResize?: (callback: () => void) => () => void;
 }
 
@@ -35,28 +36,28 @@ const HIDE_CURSOR = '\u001b[?25l';
 const SHOW_CURSOR = '\u001b[?25h';
 const CLEAR_LINE_END = '\u001b[K';
 const CLEAR_BELOW = '\u001b[J';
-/** Terminals that know it show everything between as one frame; the others ignore it. */
+/** Synchronized output: supporting terminals show everything in between as one frame, and others ignore it. */
 const FRAME_BEGIN = '\u001b[?2026h';
 const FRAME_END = '\u001b[?2026l';
 const up = (lines: number): string => (lines > 0 ? `\u001b[${lines}A` : '');
 
-/** Every n-th view is a line in plain mode. Counted by time in the run, since views may come late. */
+/** Interval between lines in plain mode. It is measured in run time, because views may arrive late. */
 const PLAIN_EVERY_MS = 10_000;
 
 function liveScoreboard({ color, write, size, onResize, hasKeys = false }: ScoreboardInit): Scoreboard {
   const style = createStyle(color);
-  /** Rendered lines that stand on the screen, the cursor below the last. */
+  /** The lines currently on the screen. The cursor is below the last. */
   let standing: readonly string[] = [];
   let view: BoardView | null = null;
   let history: BoardHistory = NO_HISTORY;
   let isClosed = false;
 
-  /** A narrower window may have wrapped our lines: count what they take now. */
+  /** Counts the rows that the lines occupy now, because a narrower window may have wrapped them. */
   const rowsStanding = (): number => {
     const { columns } = size();
     return standing.reduce((rows, line) => rows + Math.max(1, Math.ceil(displayWidth(line) / Math.max(1, columns))), 0);
   };
-  /** Overwrites in place: no line is blank in between, which is what flickers. */
+  /** Overwrites lines in place instead of clearing them first, which would flicker. */
   const draw = (above: readonly string[]): void => {
     const { columns, rows } = size();
     const lines = view === null ? [] : renderBoard(view, { columns, rows: Math.max(2, rows - 1) }, style, { history, hasKeys });
@@ -80,7 +81,7 @@ function liveScoreboard({ color, write, size, onResize, hasKeys = false }: Score
       if (isClosed) return;
       isClosed = true;
       stopResize();
-      // The last board gives way to the summary, which says the same and more.
+      // The summary replaces the last dashboard.
       write(`${up(rowsStanding())}\r${CLEAR_BELOW}${SHOW_CURSOR}`);
       standing = [];
     },
@@ -93,7 +94,7 @@ function plainScoreboard({ write }: ScoreboardInit): Scoreboard {
   return {
     show(view) {
       const slot = Math.floor(view.elapsedMs / PLAIN_EVERY_MS);
-      // The first results get a line at once, so that a failing target shows without a wait of ten seconds.
+      // Print the first results immediately, so that a failing target is visible without a ten-second wait.
       const isFirstTotal = view.total !== undefined && !hasShownTotal;
       if (shown !== null && shown.phase === view.phase && shown.slot === slot && !isFirstTotal) return;
       hasShownTotal ||= isFirstTotal;
@@ -128,7 +129,7 @@ export function createScoreboard(init: ScoreboardInit): Scoreboard {
   }
 }
 
-/** Which driver the flags and the terminal ask for. --json wins over --quiet: a program reads it. */
+/** Selects the driver from the flags and the terminal. --json takes precedence over --quiet, because a program reads it. */
 export function scoreboardMode(flags: {
   readonly json: boolean;
   readonly quiet: boolean;

@@ -1,12 +1,11 @@
-// The last minute of one figure of each group, as a line of block characters beside the figure: whether p95 climbs or a
-// spike just passed is seen without a chart. Kept by whoever draws a board second after second; a board that is drawn
-// once has none.
+// Sparklines of the last minute of one metric per group, which show a rising p95 or a recent spike without a chart. The
+// caller that redraws the dashboard every second keeps the history, so a one-off rendering has none.
 
 import type { BoardTotal } from '../../node/report/recent-requests.ts';
 import type { BoardView } from '../../node/report/summary-types.ts';
 
 const BLOCKS = ['▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-/** Seconds kept. */
+/** Length of the history in seconds. */
 export const SPARK_S = 60;
 export const SPARK_COLUMNS = 15;
 
@@ -26,7 +25,7 @@ export function extendHistory(history: BoardHistory, { groups, total }: BoardVie
   };
 }
 
-/** Each column is the highest of its stretch, so that a spike is not lost; from zero, so that a flat line is flat. */
+/** Each column shows the maximum of its interval, so spikes stay visible. The scale starts at zero, so a steady value looks flat. */
 export function sparkline(values: readonly (number | null)[], columns = SPARK_COLUMNS): string {
   const top = values.reduce<number>((max, value) => Math.max(max, value ?? 0), 0);
   if (top === 0) return '';

@@ -32,7 +32,7 @@ function placeLines(nodes: readonly StatusNode[], width: number, style: Style): 
   const places = [...Map.groupBy(nodes, placeOf)].sort(([a, left], [b, right]) => right.length - left.length || collator.compare(a, b));
   const others = places.slice(PLACES_SHOWN);
   const shown = places.slice(0, PLACES_SHOWN);
-  if (others.length > 0) shown.push([plural(others.length, 'more place'), others.flatMap(([, members]) => members)]);
+  if (others.length > 0) shown.push([plural(others.length, 'more region'), others.flatMap(([, members]) => members)]);
   const rows = shown.map(([place, members]): Cell[] => {
     const count = (isCounted: (node: StatusNode) => boolean, paint: (text: string) => string = String): Cell => {
       const counted = members.filter(isCounted).length;

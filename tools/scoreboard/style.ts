@@ -1,6 +1,6 @@
-// The few colours in use, each with one meaning: green = as wanted, yellow = look here, red = wrong, cyan = names of
-// things, dim = less important. Sixteen-colour codes only, so that the terminal's own theme decides the shades. Without
-// colour nothing is lost but comfort: every state is also a word or a sign.
+// Terminal colors, each with one meaning: green for OK, yellow for warnings, red for errors, cyan for names, and dim
+// for secondary text. Only the 16 basic codes are used, so the terminal's theme selects the shades. Every state also
+// has a word or symbol, so no information depends on color.
 
 export interface Style {
   readonly bold: (text: string) => string;
@@ -9,7 +9,7 @@ export interface Style {
   readonly warn: (text: string) => string;
   readonly bad: (text: string) => string;
   readonly name: (text: string) => string;
-  /** A word on a coloured ground: PASS, FAIL. One column of room on both sides, with colour or without. */
+  /** A word on a colored background, such as PASS or FAIL. It has one column of padding on each side, with or without color. */
   readonly badge: (text: string, meaning: 'good' | 'warn' | 'bad' | 'plain') => string;
 }
 

@@ -1,6 +1,6 @@
-// From the summaries of a scenario's runs to its trend: which runs can stand in one row, which figures they have, and where
-// those stepped or drifted (steps.ts, drift.ts). The newest sound run says what the plan is. A run that missed its thresholds
-// stays in: it is the one that is looked for.
+// Computes a scenario's trend from the summaries of its runs: selects the comparable runs, extracts their metrics, and
+// finds step changes and drifts (steps.ts, drift.ts). The newest valid run defines the plan. Runs that failed their
+// thresholds are included, because they are what the analysis looks for.
 
 import type { ExitName } from '../../base/errors.ts';
 import { DIFFERENCE_MIN, isThroughput, throughputName, watchedMetrics } from '../analysis/changes-figures.ts';
@@ -13,22 +13,22 @@ import type { LeftOut, Trend, TrendChange, TrendDrift, TrendFigure, TrendRun, Tr
 export interface FoundRun {
   readonly where: string;
   readonly summary: Summary;
-  /** Its place in the row if it never started. */
+  /** Submission time, which orders the run if it never started. */
   readonly orderedWallMs?: number;
 }
 
-/** A run without a readable summary, and what else tells of it. */
+/** A run without a readable summary, with whatever else is known about it. */
 export interface UnreadRun extends LeftOut {
   readonly orderedWallMs?: number;
   readonly scenario?: string;
 }
 
 export interface TrendInit {
-  /** Of one scenario, in any order. */
+  /** The runs of one scenario, in any order. */
   readonly found: readonly FoundRun[];
   readonly unreadable: readonly UnreadRun[];
   readonly isSamePlan: (one: Summary, other: Summary) => boolean;
-  /** As a share. */
+  /** Minimum change to report, as a fraction. */
   readonly stepMin: number;
   readonly runsMax: number;
   readonly keepsTainted: boolean;
@@ -38,12 +38,12 @@ const METHOD =
   "E-divisive means proposes steps and Student's t-test keeps them, as in Apache Otava, here on logarithms. A p-value is " +
   'multiplied by the number of places and figures looked at, and has to stay below 0.05. A lone outlier is no step. A drift is told ' +
   'where the Mann-Kendall test finds one, and its Theil-Sen line fits the runs better than steps do.';
-/** Of a percentile: fewer, and it is one slow answer. */
+/** Minimum samples for a percentile. With fewer, it is just one slow response. */
 const SAMPLES_MIN = { p50: 5, p95: 20 } as const;
 
 function flawOf({ run, verdict }: Summary, keepsTainted: boolean): string | null {
   if (run.startedWallMs === null) return 'it never started';
-  if (run.end !== 'completed') return `shortened: ${run.end} after ${formatDuration(run.durationMs)}`;
+  if (run.end !== 'completed') return `ended early: ${run.end} after ${formatDuration(run.durationMs)}`;
   const taint = verdict.reasons.find(({ level }) => level === 'taint');
   return taint === undefined || keepsTainted ? null : `tainted: ${taint.message}`;
 }
@@ -81,11 +81,11 @@ function* requestReadings({ requests }: Summary): Generator<Reading> {
   }
 }
 
-/** Throws on what is no whole summary. */
+/** Throws if the summary is incomplete. */
 export const readingsOf = (summary: Summary): Reading[] =>
   [...metricReadings(summary), ...requestReadings(summary)].filter(({ value }) => Number.isFinite(value));
 
-/** Those of the newest run: what it does not do any more is nobody's question. */
+/** Uses the metrics of the newest run, because those that it no longer has are irrelevant. */
 function figuresOf(runs: readonly FoundRun[]): TrendFigure[] {
   const all = runs.map(({ summary }) => new Map(readingsOf(summary).map((reading) => [reading.what, reading])));
   return [...(all.at(-1)?.values() ?? [])].map(({ value: _, whole, ...figure }) => ({
@@ -102,7 +102,10 @@ interface Changes {
   readonly drifts: readonly Sized<TrendDrift>[];
 }
 
-/** What counting alone leaves open of the level of these runs. One event is added, as none is not never (Agresti, Caffo 2000). */
+/**
+ * Returns the sampling variance of these runs' level. One event is added, because zero observed events do not imply a
+ * zero rate (Agresti and Caffo, 2000).
+ */
 function countingVariance({ unit, values, wholes }: TrendFigure, runs: readonly number[]): number {
   if (wholes === undefined) return 0;
   const whole = sum(runs.map((run) => wholes[run]!));
@@ -117,7 +120,7 @@ function changesIn(figure: TrendFigure, figures: number, stepMin: number): Chang
   const most = unit === 'percent' && wholes !== undefined ? 1 : Number.POSITIVE_INFINITY;
   const bounded = (value: number): number => Math.min(most, Math.max(0, value));
   const least = DIFFERENCE_MIN[unit];
-  // A share counts by its bad part: checks that go from 100 % to 97 % have not changed by a mere 3 %.
+  // A success rate is compared by its failure fraction: checks that drop from 100% to 97% have changed by far more than 3%.
   const flip = (value: number): number =>
     unit === 'percent' && better === 'more' && Math.max(...values.map(Number)) <= 1 ? 1 - value : value;
   const plain = (logarithm: number): number => Number((Math.exp(logarithm) - least).toFixed(9));
@@ -162,7 +165,7 @@ const labelled = (runs: readonly FoundRun[]): TrendRun[] =>
 
 const startOf = ({ summary, orderedWallMs }: FoundRun): number => summary.run.startedWallMs ?? orderedWallMs ?? 0;
 
-/** Undefined where that left no summary. One of which not even the scenario is known may be of this one. */
+/** Returns the newest run, or undefined if that has no summary. A run with an unknown scenario may belong to this one. */
 function lastOf({ found, unreadable }: Pick<TrendInit, 'found' | 'unreadable'>): FoundRun | undefined {
   const last = found.toSorted((left, right) => startOf(left) - startOf(right)).at(-1);
   if (last === undefined) return undefined;
@@ -199,18 +202,18 @@ export function trendOf({ found, unreadable, isSamePlan, stepMin, runsMax, keeps
   };
 }
 
-/** Steps for the worse that are still there, and came with one of the last `withinRuns`. */
+/** Returns the regressing steps that persist and began within the last `withinRuns` runs. */
 export const regressionsOf = ({ steps, runs }: Trend, withinRuns = runs.length): TrendStep[] =>
   steps.filter(({ isWorse, state, run }) => isWorse && state !== 'undone' && run >= runs.length - withinRuns);
 
-/** The same of drifts that went on into one of them. */
+/** Returns the regressing drifts that persist and extend into the last `withinRuns` runs. */
 export const worseningsOf = ({ drifts, runs }: Trend, withinRuns = runs.length): TrendDrift[] =>
   drifts.filter(({ isWorse, state, toRun }) => isWorse && state !== 'undone' && toRun >= runs.length - withinRuns);
 
 export const hasGotWorse = (trend: Trend, withinRuns?: number): boolean =>
   regressionsOf(trend, withinRuns).length + worseningsOf(trend, withinRuns).length > 0;
 
-/** As with the budgets of compare, a newest run that could not be judged does not pass: it may be the worst of all. */
+/** As with the budgets of `compare`, a newest run that could not be evaluated does not pass, because it may be the worst. */
 export function gateExit(trend: Trend, history: Pick<TrendInit, 'found' | 'unreadable'>, withinRuns: number): ExitName {
   if (hasGotWorse(trend, withinRuns)) return 'thresholdFailed';
   if (!trend.isNewestLeftOut) return 'pass';

@@ -1,15 +1,15 @@
-// The runs of one scenario in a row, as plain data: what `trend --json` prints, and all that its page is made of. Within a
-// version fields are only added.
+// The trend of one scenario's runs as plain data: the output of `trend --json` and the input of its HTML page. Within a
+// version, fields are only added.
 
 import type { MetricUnit, Tags } from '../stats-types.ts';
 
 export interface TrendRun {
-  /** Its folder, or `ADDRESS#RUN`. */
+  /** The run's folder, or `ADDRESS#RUN`. */
   readonly where: string;
   readonly runId: string;
   readonly startedWallMs: number;
   readonly tags: Tags;
-  /** The tags in which the runs differ; without such, its id. */
+  /** The tags that differ between the runs, or else the run ID. */
   readonly label: string;
 }
 
@@ -19,14 +19,14 @@ export interface LeftOut {
 }
 
 export interface TrendFigure {
-  /** "http_req_duration p95", "GET /cart failed" */
+  /** The metric's name, such as "http_req_duration p95" or "GET /cart failed". */
   readonly what: string;
   readonly of: 'metric' | 'request';
   readonly unit: MetricUnit;
   readonly better: 'less' | 'more';
-  /** One a run; null = that run has none. */
+  /** One value per run, or null if that run has none. */
   readonly values: readonly (number | null)[];
-  /** Of a figure that counts events: among how many samples (a share) or in how many seconds, for each run. */
+  /** For a metric that counts events: the denominator of each run, in samples for a rate and otherwise in seconds. */
   readonly wholes?: readonly number[];
 }
 
@@ -35,24 +35,24 @@ export interface TrendChange {
   readonly unit: MetricUnit;
   readonly before: number;
   readonly after: number;
-  /** 95 %, of `after - before`. */
+  /** 95% confidence interval of `after - before`. */
   readonly interval: readonly [low: number, high: number];
-  /** Corrected for all places and figures. */
+  /** The p-value, corrected for the number of positions and metrics tested. */
   readonly p: number;
   readonly isWorse: boolean;
 }
 
 export interface TrendStep extends TrendChange {
-  /** Indices into `runs`: the first on the new level, and the last before it that has the figure. */
+  /** Indices into `runs`: the first run at the new level, and the last earlier run that has the metric. */
   readonly run: number;
   readonly runBefore: number;
-  /** unconfirmed: one run shows it so far. undone: the figure has gone back since. */
+  /** `stands`: the change persists. `unconfirmed`: only one run shows it so far. `undone`: the metric has since returned. */
   readonly state: 'stands' | 'unconfirmed' | 'undone';
 }
 
-/** A change that came little by little. Steps on the way are not part of `after`. */
+/** A gradual change. `after` excludes any steps within its range. */
 export interface TrendDrift extends TrendChange {
-  /** Indices into `runs`, to about a sixth of the row. */
+  /** Indices into `runs`, accurate to about a sixth of the series. */
   readonly fromRun: number;
   readonly toRun: number;
   readonly state: 'stands' | 'undone';
@@ -62,13 +62,13 @@ export interface Trend {
   readonly trendVersion: 1;
   readonly scenario: string;
   readonly method: string;
-  /** The oldest first. */
+  /** Oldest first. */
   readonly runs: readonly TrendRun[];
   readonly leftOut: readonly LeftOut[];
   readonly isNewestLeftOut: boolean;
   readonly figures: readonly TrendFigure[];
-  /** The newest first, and of one run the biggest. */
+  /** Newest first, and largest first within a run. */
   readonly steps: readonly TrendStep[];
-  /** The biggest first; at most one a figure. */
+  /** Largest first, with at most one per metric. */
   readonly drifts: readonly TrendDrift[];
 }

@@ -1,14 +1,14 @@
-// A trend in words, the same for the terminal and the page. The headline stands alone, as the one line that CI shows.
+// Formats a trend for both the terminal and the HTML page. The headline is self-contained, because CI shows only that line.
 
 import { formatNumber, formatValue, plural } from '../units.ts';
 import { RUNS_MIN } from './steps.ts';
 import { regressionsOf, worseningsOf } from './trend.ts';
 import type { Trend, TrendChange, TrendDrift, TrendStep } from './types.ts';
 
-const STATES = { stands: '', unconfirmed: ', one run so far', undone: ', since undone' } as const;
+const STATES = { stands: '', unconfirmed: ', one run so far', undone: ', since reverted' } as const;
 const LINES_MAX = 10;
 
-/** Shares differ in points, and what was nothing in its unit. */
+/** Rates differ in percentage points, values that were zero in their unit, and all others in percent. */
 function difference({ unit, before }: TrendChange, amount: number): string {
   const sign = amount < 0 ? '-' : '+';
   if (unit === 'percent') return `${sign}${formatNumber(Math.abs(100 * amount))} points`;
@@ -23,7 +23,7 @@ export const stretchWords = ({ runs }: Trend, { fromRun, toRun }: TrendDrift): s
   `from about ${runs[fromRun]!.label} to ${runs[toRun]!.label}`;
 
 const moreWords = ({ length }: readonly TrendChange[], noun: string): string =>
-  length === 0 ? '' : `, and ${plural(length, `more ${noun}`)} for the worse`;
+  length === 0 ? '' : `, and ${plural(length, `more regressing ${noun}`)}`;
 
 function stepFinding(trend: Trend): string[] {
   const [step, ...others] = regressionsOf(trend);
@@ -40,20 +40,20 @@ function driftFinding(trend: Trend): string[] {
 }
 
 export function finding(trend: Trend): string {
-  if (trend.runs.length < RUNS_MIN) return `cannot tell before there are ${RUNS_MIN} comparable runs`;
-  const calm = trend.steps.length === 0 ? 'no step found' : 'no step for the worse stands';
+  if (trend.runs.length < RUNS_MIN) return `at least ${RUNS_MIN} comparable runs are needed`;
+  const calm = trend.steps.length === 0 ? 'no step found' : 'no regression remains';
   return [...stepFinding(trend), ...driftFinding(trend)].join('; ') || calm;
 }
 
 export function scope({ runs, leftOut, isNewestLeftOut }: Trend): string {
-  const without = leftOut.length === 0 ? '' : ` (${leftOut.length} left out${isNewestLeftOut ? ', the newest among them' : ''})`;
+  const without = leftOut.length === 0 ? '' : ` (${leftOut.length} excluded${isNewestLeftOut ? ', including the newest' : ''})`;
   return `${plural(runs.length, 'run')}${without}`;
 }
 
 export const headline = (trend: Trend): string => `${trend.scenario}, ${scope(trend)}: ${finding(trend)}`;
 
 function block(title: string, lines: readonly string[]): string[] {
-  const rest = lines.length > LINES_MAX ? [`and ${lines.length - LINES_MAX} more: --json has all`] : [];
+  const rest = lines.length > LINES_MAX ? [`and ${lines.length - LINES_MAX} more: --json lists all`] : [];
   return lines.length === 0 ? [] : ['', title, ...[...lines.slice(0, LINES_MAX), ...rest].map((line) => `  ${line}`)];
 }
 
@@ -67,5 +67,5 @@ export function trendLines(trend: Trend): string[] {
   );
   const leftOut = trend.leftOut.map(({ where, why }) => `${where}: ${why}`).reverse();
   const drifts = trend.drifts.map((drift) => `${changeLine(drift)}, ${stretchWords(trend, drift)}`);
-  return [headline(trend), ...builds, ...block('gradually', drifts), ...block('left out', leftOut)];
+  return [headline(trend), ...builds, ...block('gradually', drifts), ...block('excluded', leftOut)];
 }

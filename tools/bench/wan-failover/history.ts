@@ -1,6 +1,6 @@
-// Data folders of load nodes whose spools already hold hours of windows. The windows are copies of one from a short real
-// run, with consecutive numbers and times and without load, because no claim of the coming run covers them. Their
-// requests have names of their own, so the report shows whether each window was counted exactly once.
+// Creates load node data folders whose spools already hold hours of windows. The windows are copies of one from a short
+// real run, with consecutive numbers and times, and without load because no claim of the coming run covers them. Their
+// requests have distinct names, so the report shows whether each window was counted exactly once.
 
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,15 +18,15 @@ import type { SwarmKit } from '../kit/swarm-kit.ts';
 import { scenarioOf } from './swarm.ts';
 
 export interface History {
-  /** One for each load node, to be copied. */
+  /** One folder per load node, to be copied. */
   readonly folders: readonly string[];
   readonly windowsPerNode: number;
   readonly windowBytes: number;
-  /** Of all windows together. */
+  /** Total requests in all windows. */
   readonly requests: number;
 }
 
-/** A small window (1 kB) is of a node that sends HTTP requests, a large one (11 kB) of one that also runs calls. */
+/** A small window (1 kB) comes from a node that sends HTTP requests, and a large one (11 kB) from a node that also runs calls. */
 export type WindowSize = 'small' | 'large';
 const CALLS_SECONDS = 8;
 /** Each window has one error, because a voter's status shows the sum of each node's errors. */

@@ -1,5 +1,5 @@
-// The operator's computer, as `launch` sets it up when it has a committee: an observer that listens nowhere, dials the
-// voters, hands the swarm over to them and collects the report. It prints the ticket first.
+// The operator's computer, as `launch` sets it up with a committee: an observer that opens no port, dials the voters,
+// hands the swarm over to them and collects the report. It prints the ticket first.
 
 import { join } from 'node:path';
 import { out } from '../../../node/adapters/terminal.ts';

@@ -19,12 +19,12 @@ const STALLS = [
 ] as const;
 const AWAY_MS = 60_000;
 const REPORT_MS_MAX = 30_000;
-/** An endpoint sends a request every half second, so a longer silence of a whole node is lost load. */
+/** An endpoint sends a request every half second, so a longer gap from a whole node means lost load. */
 const LOAD_GAP_MS_MAX = 2000;
-/** After this long a stall would have ended the run: an election, the coordinator timeout and a margin. */
+/** Time after which a stall would have ended the run: an election, the coordinator timeout and a margin. */
 const VERDICT_MS = 18_000;
 const BETWEEN_STALLS_MS = 3000;
-/** Long enough for every lease of the killed coordinator to end while the load runs. */
+/** Long enough for every lease of the killed coordinator to expire while the load runs. */
 const REELECT_HOLD_S = 25;
 const WAIT_MS_MAX = 120_000;
 /** Far above the traffic of a small running swarm, and far below that of a backlog. */
@@ -49,7 +49,7 @@ async function expectLoad(swarm: WanSwarm, record: RecordMs, during: string, isO
 }
 
 function expectWholeReport({ integrity }: Summary, windowsMin: number): void {
-  // A node that starts with a spool reports that its earlier life may have left part of a window behind.
+  // A node that starts with a spool reports that its previous incarnation may have left a partial window.
   const gaps = integrity.gaps.filter(({ isPart }) => isPart !== true);
   expectThat(gaps.length === 0, `the report has gaps: ${JSON.stringify(gaps)}`);
   expectThat(integrity.windows >= windowsMin, `the report has ${integrity.windows} of at least ${windowsMin} windows`);
@@ -70,7 +70,7 @@ async function expectExits(swarm: WanSwarm, members: readonly Member[], code: nu
   );
 }
 
-/** Hours of windows would have crossed the network over hours, so they cross it before it is impaired. */
+/** Hours of windows would really have been sent over hours, so they are delivered before the network is impaired. */
 async function untilHistoryIsDelivered(swarm: WanSwarm, { folders, windowsPerNode }: History): Promise<void> {
   const hasHistory = async ({ folder }: Member): Promise<boolean> => {
     const nodes = (await statusOf(folder))?.nodes ?? [];
@@ -87,7 +87,7 @@ async function untilHistoryIsDelivered(swarm: WanSwarm, { folders, windowsPerNod
   await swarm.until('every voter has the history', isDelivered, HISTORY_MS_MAX, swarm.members);
 }
 
-/** The laptop sleeps, and wakes up in another network. */
+/** Simulates a laptop that sleeps and wakes up in another network. */
 async function sendOperatorAway(swarm: WanSwarm, record: RecordMs): Promise<void> {
   const { operator, wan, members, loadNodes } = swarm;
   await wan.ask({ type: 'move', host: operator.host, publicAddress: publicAddressOf(members.length) });
@@ -105,7 +105,7 @@ async function stallCoordinators(swarm: WanSwarm, record: RecordMs): Promise<voi
   await sleep(VERDICT_MS - STALLS[3][1] * 1000);
 }
 
-/** The default policy: the run outlasts four stalls while the operator is away, and ends when its coordinator is killed. */
+/** The default policy: the run survives four stalls while the operator is away, and ends when its coordinator is killed. */
 export async function runWithTerminate(swarm: WanSwarm, record: RecordMs, history: History, hasStalls: boolean): Promise<void> {
   await swarm.start();
   record('history delivered to every voter', await timeOf(untilHistoryIsDelivered(swarm, history)));
@@ -137,7 +137,7 @@ export async function runWithReelect(swarm: WanSwarm, record: RecordMs): Promise
   await swarm.destroy(killed);
   const survivors = swarm.members.filter((member) => member !== killed);
   const hasSuccessor = async (): Promise<true | null> => (await swarm.coordinator(survivors, WAIT_MS_MAX)) !== killed || null;
-  record('from the kill to a successor that all nodes hear', await timeOf(swarm.until('a successor leads', hasSuccessor, WAIT_MS_MAX)));
+  record('from the kill until all nodes follow a successor', await timeOf(swarm.until('a successor leads', hasSuccessor, WAIT_MS_MAX)));
   await sleep(VERDICT_MS / 2);
   await expectLoad(swarm, record, 'reelect');
   const report = await swarm.until('the operator has the report', () => swarm.report(), WAIT_MS_MAX);

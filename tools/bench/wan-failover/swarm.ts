@@ -1,5 +1,5 @@
-// One swarm of real processes on a wide area network: the operator behind NAT, dedicated voters with public addresses, and
-// load nodes behind NAT. It offers the faults, and what an outside observer can see of their effects.
+// A swarm of real processes on a simulated wide area network: the operator behind NAT, dedicated voters with public
+// addresses, and load nodes behind NAT. It can inject faults and observe their effects from outside.
 
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { openWan, publicAddressOf, type Wan } from './wan.ts';
 
 export interface SwarmInit {
   readonly kit: SwarmKit;
-  /** Unique; it names the folder and seeds the packet loss. */
+  /** A unique number, which names the folder and seeds the packet loss. */
   readonly number: number;
   readonly voters: number;
   readonly loadNodes: number;
@@ -56,7 +56,7 @@ export class WanSwarm {
   readonly #init: SwarmInit;
   readonly #folder: string;
   readonly #voterIds: string[] = [];
-  /** The operator, the voters, the load nodes. */
+  /** The operator, then the voters, then the load nodes. */
   readonly members: Member[] = [];
 
   private constructor(init: SwarmInit, wan: Wan) {
@@ -120,13 +120,13 @@ export class WanSwarm {
     await this.until('every load node sends requests', isLoaded, FORM_MS_MAX, this.members);
   }
 
-  /** Throws when the time is up, or when one of `needed` has exited. */
+  /** Throws on timeout, or when one of `needed` has exited. */
   until<T>(what: string, look: () => Promise<T | null> | T | null, limitMs: number, needed: readonly Member[] = []): Promise<T> {
     const processes = needed.map(({ process }) => process);
     return until(what, look, processes, limitMs, POLL_MS);
   }
 
-  /** Waits until all of `among` hear the same coordinator, and returns it. */
+  /** Waits until all of `among` agree on the coordinator, and returns it. */
   coordinator(among: readonly Member[], limitMs: number): Promise<Member> {
     const look = async (): Promise<Member | null> => {
       const views = await Promise.all(among.map(({ folder }) => statusOf(folder)));
@@ -150,26 +150,29 @@ export class WanSwarm {
     await this.wan.ask({ type: 'link', host, isUp: true });
   }
 
-  /** The link goes first, because a machine that vanishes resets no connection. */
+  /** Takes the link down first, because a machine that vanishes resets no connections. */
   async destroy({ host, process }: Member): Promise<void> {
     await this.wan.ask({ type: 'link', host, isUp: false });
     kill(process.pid);
   }
 
-  /** The longest time that the target has gone without a request of some load node; with `isOver`, not counting until now. */
+  /**
+   * Returns the longest time that the target received no request from some load node. With `isOver`, the time since the
+   * last request is ignored.
+   */
   async loadGapMs(isOver = false): Promise<number> {
     const clients = Object.values((await this.wan.ask({ type: 'state' })).clients);
     return Math.max(...clients.map(({ lastMs, gapMsMax }) => Math.max(gapMsMax, isOver ? 0 : monotonicNowMs() - lastMs)));
   }
 
-  /** The operator's summary, once the other files of the report are there too. */
+  /** Returns the operator's summary once all files of the report exist. */
   report(): Summary | null {
     const pathOf = (name: string): string => join(this.operator.folder, 'report', name);
     if (!REPORT_FILES.map(pathOf).every(existsSync)) return null;
     return JSON.parse(readFileSync(pathOf(RUN_FILES.summary), 'utf8')) as Summary;
   }
 
-  /** The end of every node's log, to explain a failure. */
+  /** Returns the end of every node's log, to explain a failure. */
   logs(): string {
     const linesOf = ({ folder, host }: Member): string[] => {
       const path = join(folder, 'node.log');

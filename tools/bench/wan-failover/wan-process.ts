@@ -15,17 +15,17 @@ export interface WanInit {
   readonly randomSeed: number;
 }
 
-/** Each command is answered with a WanState. */
+/** Each command gets a WanState in response. */
 export type WanCommand =
   | { readonly type: 'impair'; readonly roundTripMs: number; readonly loss: number }
   | { readonly type: 'link'; readonly host: number; readonly isUp: boolean }
-  /** The host's NAT gets another public address and forgets its flows. */
+  /** Gives the host's NAT a new public address and clears its flows. */
   | { readonly type: 'move'; readonly host: number; readonly publicAddress: string }
   | { readonly type: 'state' };
 
 export interface WanState {
   readonly forwardedBytes: number;
-  /** By the client's address on the bridge; times are the machine's monotonic clock. */
+  /** Keyed by the client's address on the bridge. Times are from the machine's monotonic clock. */
   readonly clients: Readonly<Record<string, { readonly lastMs: number; readonly gapMsMax: number }>>;
 }
 

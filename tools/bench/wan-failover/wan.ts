@@ -1,4 +1,5 @@
-// Hosts in network namespaces that are joined by a wide area network (wan-process.ts), some of them behind NAT.
+// Hosts in network namespaces that are connected by a simulated wide area network (wan-process.ts), some of them behind
+// NAT.
 
 import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -34,7 +35,7 @@ export async function openWan(behindNat: readonly boolean[], randomSeed: number)
   const waiting: PromiseWithResolvers<WanState>[] = [];
   child.on('message', (state) => waiting.shift()?.resolve(state as WanState));
   child.on('exit', () => {
-    for (const answer of waiting.splice(0)) answer.reject(new Error('the process of the wide area network has exited'));
+    for (const answer of waiting.splice(0)) answer.reject(new Error('the WAN process has exited'));
   });
   const wan: Wan = {
     hosts,
@@ -53,7 +54,7 @@ export async function openWan(behindNat: readonly boolean[], randomSeed: number)
   try {
     await wan.ask({ type: 'state' });
     for (const [index, host] of hosts.entries()) {
-      // CUBIC is the default of the usual machine images, and copes with loss far worse than BBR.
+      // CUBIC is the default in common machine images, and handles loss far worse than BBR.
       const route = 'route add 10.213.0.0/16 dev wan congctl cubic';
       host.run(['ip', '-batch', '-'], `address add ${addressOf(index)}/32 dev wan\nlink set wan up\n${route}\n`);
     }

@@ -1,10 +1,10 @@
-// Participants of the type `webrtc` in a real worker process, with a fresh Janus on the other cores.
+// Runs `webrtc` participants in a real worker process, with a fresh Janus on the other cores.
 
 import { type Janus, missingForJanus, startJanus } from '../../lab/janus/janus.ts';
 import { type Lab, moveTo, type Program, withLab } from '../media/lab.ts';
 import { startLoadedWorker } from '../media/loaded-worker.ts';
 
-/** 50 packets of 80 bytes and 20 of 1,000 a second. */
+/** Per second, 50 packets of 80 bytes and 20 packets of 1,000 bytes. */
 export const STEADY = { audio: { dtx: false }, video: { rate: '160kbit', frameRate: 20, adaptive: false } };
 
 export async function withJanus<T>(work: (lab: Lab, janus: Janus) => Promise<T>): Promise<T> {
@@ -19,7 +19,7 @@ export async function withJanus<T>(work: (lab: Lab, janus: Janus) => Promise<T>)
   }
 }
 
-/** Begins after two seconds, so that a measurement can begin before it. */
+/** The load starts after two seconds, so that a measurement can begin before it. */
 export const groupOf = (endpoints: number, rampS: number, behavior: object): object => ({
   type: 'webrtc',
   load: { endpoints, shape: [{ step: '0%', for: '2s' }, { ramp: '100%', over: `${rampS}s` }, { hold: '5m' }] },

@@ -1,5 +1,6 @@
-// The baseline: URL COUNT participants of Janus' EchoTest on node-datachannel, each sending 50 and 20 packets a second and
-// counting what comes back, without statistics or feedback. Prints the count so far for each line on its input.
+// The baseline, with the arguments URL COUNT: participants of the Janus EchoTest on node-datachannel. Each sends 50
+// audio and 20 video packets per second and counts the echoes, without statistics or feedback. It prints the current
+// count for each line of input.
 
 import { once } from 'node:events';
 import { Audio, PeerConnection, type Track, Video } from 'node-datachannel';
@@ -24,7 +25,7 @@ socket.on('message', (text) => {
 const ask = (request: object): Promise<Answer> =>
   new Promise((resolve) => socket.send(JSON.stringify({ ...request, transaction: String(waiting.push(resolve) - 1) })));
 
-/** Exported so that it is kept: a connection closes when its object is collected. */
+/** Exported to keep them referenced, because a connection closes when its object is garbage collected. */
 export const connections: PeerConnection[] = [];
 const streams: { track: Track; packet: Buffer; everyMs: number; ticks: number; sent: number; dueMs: number }[] = [];
 let received = 0;

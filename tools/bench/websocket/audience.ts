@@ -1,12 +1,12 @@
-// An audience in one worker process against the webcast server in C, and the same on a bare `ws` client: held connections
-// that hear a message and a ping every so often. What is measured is the generator's process alone.
+// Runs viewers against the C webcast server, either in one worker process or in a bare `ws` client. The connections
+// stay open and periodically receive a message and a ping. Only the generator's process is measured.
 
 import { measureDeltas, type Span } from '../media/deltas.ts';
 import { HOST, type Lab, type Program, root, sleep } from '../media/lab.ts';
 import { startLoadedWorker } from '../media/loaded-worker.ts';
 
 export const PORT = 9_310;
-/** By one process of the server, which may have as few open files as a worker. */
+/** Connections per server process, which may have the same open file limit as a worker. */
 export const HELD_BY_PROCESS = 19_500;
 const COLLECT_MS = 3_000;
 const JOIN_MS_MAX = 180_000;
@@ -14,10 +14,10 @@ const GARBAGE_FLAGS = ['--expose-gc', '--import', `${root}tools/bench/media/coll
 
 export interface AudienceInit {
   readonly viewers: number;
-  /** Between two messages that each viewer hears. */
+  /** Interval between the messages that each viewer receives. */
   readonly everyMs: number;
   readonly joinPerS: number;
-  /** Before measuring: the first seconds go to compiling, and to collecting what the start has left. */
+  /** Warm-up before measuring, for JIT compilation and for collecting startup garbage. */
   readonly settleS?: number;
 }
 
@@ -49,7 +49,7 @@ export async function countsOf(server: Program): Promise<WebcastCounts> {
   return JSON.parse(await server.line()) as WebcastCounts;
 }
 
-/** What a viewer of a webcast is made of: held, pings answered, delivery measured. */
+/** The behavior of a webcast viewer: stay connected, respond to pings, and measure delivery. */
 export const viewerOf = (url: string): object => ({
   url,
   delivery: { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', toAll: true },
@@ -71,20 +71,20 @@ export async function holdByWorker(
   await sleep(settleS * 1000);
   const span: Span = await measureDeltas(worker, seconds);
   const { open } = await lastCounts(server);
-  if (open !== viewers) throw new Error(`${open} of ${viewers} viewers are there: ${JSON.stringify(span.tally.errors.slice(0, 3))}`);
+  if (open !== viewers) throw new Error(`${open} of ${viewers} viewers are connected: ${JSON.stringify(span.tally.errors.slice(0, 3))}`);
   const residentBytes = await residentAfterCollection(worker);
   await worker.stop('SIGKILL');
   await server.stop('SIGKILL');
   return { residentBytes, heard: span.tally.sum('ws_msgs_received'), cpuSeconds: span.cpuSeconds };
 }
 
-/** A busy machine takes its time. */
+/** Waits until all viewers are connected, which can take long on a busy machine. */
 export async function untilOpen(server: Program, viewers: number): Promise<void> {
   const untilMs = performance.now() + JOIN_MS_MAX;
   while ((await countsOf(server)).open < viewers) if (performance.now() > untilMs) return;
 }
 
-/** Lines that were not read yet are older. */
+/** Returns the latest counts, skipping buffered older lines. */
 export async function lastCounts(server: Program): Promise<WebcastCounts> {
   let counts = await countsOf(server);
   for (;;) {
@@ -104,7 +104,7 @@ export async function holdByWs(lab: Lab, { viewers, everyMs, joinPerS, settleS =
   const server = await startWebcast(lab, 1, everyMs, everyMs);
   const script = `${root}tools/bench/websocket/ws-client.ts`;
   const client = lab.start('generator', process.execPath, [...GARBAGE_FLAGS, script, `ws://${HOST}:${PORT}/`, viewers, joinPerS]);
-  if ((await client.line(120_000)) !== 'up') throw new Error('the ws client did not get in');
+  if ((await client.line(120_000)) !== 'up') throw new Error('the ws client failed to connect');
   for (let second = 0; second < settleS; second++) await client.line();
   const heardBefore = Number(await client.line());
   const cpuBefore = client.cpuSeconds();

@@ -1,4 +1,4 @@
-// The same held viewers by tsung, in its controller's own virtual machine, with users that hibernate while they wait.
+// Runs the same viewers with Tsung, in its controller's Erlang VM, with users that hibernate while they wait.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { HOST, type Lab, residentBytesOf, sleep } from '../media/lab.ts';
 import { type AudienceInit, lastCounts, PORT, startWebcast, untilOpen } from './audience.ts';
 
 const SETTLE_MS = 5_000;
-/** It ends by itself then, whatever becomes of the benchmark. */
+/** Tsung exits after this time, even if the benchmark dies. */
 const LIFE_S = 200;
 
 const configuration = ({ viewers, joinPerS }: AudienceInit): string => `<?xml version="1.0"?>
@@ -28,12 +28,12 @@ const configuration = ({ viewers, joinPerS }: AudienceInit): string => `<?xml ve
 </tsung>
 `;
 
-/** Resident bytes of its virtual machine, which is the child of the script `tsung`. */
+/** Measures the resident bytes of the Erlang VM, which is the child of the `tsung` script. */
 export async function holdByTsung(lab: Lab, init: AudienceInit): Promise<{ readonly residentBytes: number }> {
   const server = await startWebcast(lab, 1, init.everyMs, init.everyMs);
   const path = join(lab.folder, 'tsung.xml');
   writeFileSync(path, configuration(init));
-  // Erlang would leave a name server of its own behind.
+  // Start epmd here, because Erlang would otherwise leave one running.
   const names = lab.start('peer', 'epmd', ['-address', HOST]);
   const script = lab.start('generator', 'env', [`HOME=${lab.folder}`, 'tsung', '-n', '-f', path, 'start']);
   await untilOpen(server, init.viewers);

@@ -1,5 +1,5 @@
-// A webcast for `quilt-swarm run`: held viewers, and a speaker whose message every ten seconds all of them hear, over the
-// server in C, which says nothing itself here.
+// A webcast scenario for `quilt-swarm run`: connected viewers, and a speaker who broadcasts a message every ten seconds
+// through the C server, which sends no messages itself.
 
 import { openFilesMax } from '../../../node/adapters/open-files.ts';
 import { HOST, type Lab, type Program } from '../media/lab.ts';
@@ -8,7 +8,7 @@ import { HELD_BY_PROCESS, startWebcast, viewerOf } from './audience.ts';
 const PORT = 9_320;
 const PING_MS = 10_000;
 const SPEAK_PER_S = 0.1;
-/** Of the server's processes, besides viewers. */
+/** File descriptors that each server process reserves for other uses than viewers. */
 const FILES_KEPT = 100;
 
 export interface WebcastSize {

@@ -1,5 +1,5 @@
-// The least that a client on the `ws` package can be: URL VIEWERS JOIN_PER_S. Holds its connections and counts what they
-// hear; prints `up` when all are open, and the count once a second.
+// A minimal client on the `ws` package, with the arguments URL VIEWERS JOIN_PER_S. It keeps its connections open and
+// counts received messages. It prints `up` when all are open, and then the count once per second.
 
 import { WebSocket } from 'ws';
 import { out } from '../../../node/adapters/terminal.ts';

@@ -1,6 +1,6 @@
-// A Debian in a folder: made once (debian.sh) and kept in the user's cache folder, since it takes a minute and tens of
-// megabytes of packages. Its name has the hash of the recipe, so that another recipe makes another one. Whoever is
-// killed while making it leaves a part that the next one replaces.
+// Builds a Debian root file system (debian.sh) and caches it in the user's cache folder, because it takes a minute and
+// tens of megabytes of packages. The folder name includes the hash of the recipe. A partial build from an interrupted
+// run is replaced by the next.
 
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -14,14 +14,14 @@ export interface Recipe {
   readonly name: string;
   readonly suite: string;
   readonly packages: readonly string[];
-  /** A shell script that gets the folder once they are unpacked. */
+  /** A shell script that is run with the folder after the packages are unpacked. */
   readonly finish?: string;
 }
 
 const UNPACK = fileURLToPath(new URL('debian.sh', import.meta.url));
 const MIRROR = 'http://deb.debian.org/debian/';
 
-/** The mirror that this computer's own apt uses, when it is a Debian. */
+/** Returns the mirror that this computer's apt uses if it is a Debian system, or else the default. */
 function mirror(): string {
   const { stdout } = spawnSync('apt-get', ['indextargets', '--format', '$(REPO_URI) $(ORIGIN) $(LABEL)', 'Created-By: Packages'], {
     encoding: 'utf8',
@@ -29,7 +29,7 @@ function mirror(): string {
   return /^(\S+) Debian Debian$/m.exec(stdout ?? '')?.[1] ?? MIRROR;
 }
 
-/** Where it is, or will be. */
+/** Returns the cache folder for a recipe, whether or not it exists. */
 export function debianFolder({ name, suite, packages, finish }: Recipe): string {
   const cache = join(environmentVariable('XDG_CACHE_HOME') ?? join(homedir(), '.cache'), 'quilt-swarm');
   const hash = createHash('sha256').update(packages.join()).update(readFileSync(UNPACK));
@@ -37,14 +37,14 @@ export function debianFolder({ name, suite, packages, finish }: Recipe): string 
   return join(cache, `${name}-${suite}-${hash.digest('hex').slice(0, 12)}`);
 }
 
-/** Its folder; makes it when it is not there. Throws with the recipe's last words when it cannot be made. */
+/** Returns the folder, and builds it if necessary. Throws with the end of the script's output on failure. */
 export function cachedDebian(recipe: Recipe): string {
   const folder = debianFolder(recipe);
   if (existsSync(folder)) return folder;
   const part = `${folder}.part`;
   const run = (script: string, ...words: string[]): void => {
     const { status, stdout, stderr } = spawnSync('sh', [script, part, ...words], { encoding: 'utf8' });
-    if (status !== 0) throw new Error(`the Debian for ${recipe.name} could not be made:\n${`${stdout}${stderr}`.slice(-2000)}`);
+    if (status !== 0) throw new Error(`cannot build the Debian image for ${recipe.name}:\n${`${stdout}${stderr}`.slice(-2000)}`);
   };
   rmSync(part, { recursive: true, force: true });
   mkdirSync(part, { recursive: true });

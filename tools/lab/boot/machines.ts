@@ -1,7 +1,6 @@
-// Machines that boot for real, as containers: Debian's own systemd and cloud-init, with user data on their disk, on one
-// bridge with this process. Everything is in the network namespace of the caller, who has one of his own (run.ts), so
-// nothing that is sent leaves it. A machine dies with the process that started it, and its mounts, network and
-// processes with it: they are in namespaces of the machine. What it wrote to its disk can be read until `close`.
+// Boots real Debian systems with systemd and cloud-init as containers, with user data on their disks and a bridge to
+// this process. Everything runs in the caller's isolated network namespace (run.ts), so no traffic leaves it. A
+// machine's mounts, network and processes die with the process that started it. Its disk stays readable until `close`.
 
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -10,52 +9,52 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-/** They share this computer. */
+/** All machines share this computer. */
 const MACHINES_MAX = 4;
 const BRIDGE = 'quilt0';
 const NETWORK = '10.93.0';
-/** Its name before and since cloud-init 24.3. */
+/** The unit's name before and since cloud-init 24.3. */
 const NETWORK_STAGE = ['lib/systemd/system/cloud-init.service', 'lib/systemd/system/cloud-init-network.service'];
 const SCRIPT = fileURLToPath(new URL('machine.sh', import.meta.url));
 
 export interface BootInit {
   readonly userData: string;
-  /** The line is dead from the start, until `plug`. */
+  /** Starts with the link down, until `setLink` brings it up. */
   readonly isUnplugged?: boolean;
-  /** Ubuntu's cloud-init does not wait for networkd: the one line in which its order of units is another than Debian's. */
+  /** Emulates Ubuntu's unit ordering, whose only difference is that cloud-init does not wait for networkd. */
   readonly isUbuntu?: boolean;
 }
 
 export interface Machine {
   readonly name: string;
   readonly address: string;
-  /** It has powered off, or was ended. */
+  /** Resolves when the machine has powered off or was killed. */
   readonly ended: Promise<void>;
   isOn(): boolean;
-  /** A file of its disk; empty when it is not there. */
+  /** Reads a file from its disk. Returns an empty string if it does not exist. */
   read(path: string): string;
   has(path: string): boolean;
-  /** What a command prints that is run on it; empty when it has no system yet, or none any more. */
+  /** Runs a command on the machine and returns its output, or an empty string if the system is not running. */
   run(...words: string[]): string;
   plug(isIn: boolean): void;
-  /** Pulls the plug: what is on its disk stays. */
+  /** Cuts the power. The disk's content is kept. */
   kill(): Promise<void>;
 }
 
 export interface BootLab {
-  /** Where machines reach this process. */
+  /** The address at which machines reach this process. */
   readonly address: string;
   readonly machines: readonly Machine[];
   boot(init: BootInit): Machine;
-  /** Ends all machines and forgets their disks. */
+  /** Kills all machines and deletes their disks. */
   close(): Promise<void>;
 }
 
 const ip = (...words: string[]): string => execFileSync('ip', words, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] });
 
-/** Throws in a network namespace that leads anywhere: it is somebody else's. */
+/** Throws if the network namespace has any route, because it is then not an isolated one. */
 export function openBootLab(base: string): BootLab {
-  if (ip('route') !== '') throw new Error('machines boot in a network namespace of their own: start this with npm run test:boot');
+  if (ip('route') !== '') throw new Error('machines must boot in an isolated network namespace: start this with npm run test:boot');
   ip('link', 'add', BRIDGE, 'type', 'bridge');
   ip('addr', 'add', `${NETWORK}.1/24`, 'dev', BRIDGE);
   ip('link', 'set', BRIDGE, 'up');
@@ -65,7 +64,8 @@ export function openBootLab(base: string): BootLab {
     address: `${NETWORK}.1`,
     machines,
     boot(init) {
-      if (machines.filter((machine) => machine.isOn()).length >= MACHINES_MAX) throw new Error(`${MACHINES_MAX} machines are on already`);
+      if (machines.filter((machine) => machine.isOn()).length >= MACHINES_MAX)
+        throw new Error(`${MACHINES_MAX} machines are already running`);
       const machine = boot(base, folder, machines.length + 1, init);
       machines.push(machine);
       return machine;
@@ -79,8 +79,8 @@ export function openBootLab(base: string): BootLab {
 }
 
 function boot(base: string, labFolder: string, number: number, { userData, isUnplugged = false, isUbuntu = false }: BootInit): Machine {
-  // Never the same twice: cgroups of a machine whose plug was pulled outlive it, and systemd-nspawn does not start in
-  // them. With `vb-` it is the name of a link, which has 15 characters at most.
+  // Names are never reused, because the cgroups of a killed machine outlive it and systemd-nspawn cannot start in them.
+  // With the `vb-` prefix the name is also a link name, which is limited to 15 characters.
   const name = `q${randomBytes(5).toString('hex')}`;
   const address = `${NETWORK}.${number + 1}`;
   const folder = join(labFolder, name);
@@ -99,7 +99,7 @@ function boot(base: string, labFolder: string, number: number, { userData, isUnp
         `etc/${unit.replace('lib/', '')}`,
         readFileSync(join(base, 'usr', unit), 'utf8').replace(/^After=systemd-networkd-wait-online.*\n/m, ''),
       );
-  // The kernel kills the first process of a namespace with its parent, and the others with the first.
+  // The kernel kills a namespace's first process when its parent dies, and all others with it.
   const guard = ['--pdeathsig', 'KILL', 'unshare', '--mount', '--pid', '--fork', '--kill-child=KILL', '--mount-proc'];
   const child = spawn('setpriv', [...guard, 'sh', SCRIPT, base, folder, `--machine=${name}`, `--network-bridge=${BRIDGE}`], {
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -132,7 +132,7 @@ function boot(base: string, labFolder: string, number: number, { userData, isUnp
     },
     run(...words) {
       const init = systemOf(child.pid ?? 0);
-      // The caller's PATH names folders that the machine does not have.
+      // The caller's PATH lists folders that the machine does not have.
       const command = ['/usr/bin/env', 'PATH=/usr/sbin:/usr/bin:/sbin:/bin', ...words];
       return init === null ? '' : spawnSync('nsenter', ['--target', String(init), '--all', '--', ...command], { encoding: 'utf8' }).stdout;
     },
@@ -144,7 +144,7 @@ function boot(base: string, labFolder: string, number: number, { userData, isUnp
   };
 }
 
-/** Of machine.sh; only the empty ones go, the innermost first. */
+/** Removes the empty cgroups that machine.sh created, innermost first. */
 function removeGroups(name: string): void {
   const folders = ['', 'unified/', 'systemd/'].map((tree) => `/sys/fs/cgroup/${tree}${name}`).filter((path) => existsSync(path));
   if (folders.length > 0) spawnSync('find', [...folders, '-depth', '-type', 'd', '-exec', 'rmdir', '{}', ';']);
@@ -152,20 +152,20 @@ function removeGroups(name: string): void {
 
 const LOOK_MS = 50;
 
-/** systemd-nspawn makes the line a moment after its start, long before the machine's own network is up. */
+/** systemd-nspawn creates the link shortly after it starts, long before the machine's network is up. */
 function unplugWhenThere(child: ChildProcess, plug: (isIn: boolean) => void): void {
   const looking = setInterval(() => {
     try {
       plug(false);
       clearInterval(looking);
     } catch {
-      // Not there yet.
+      // The link does not exist yet.
     }
   }, LOOK_MS);
   child.once('close', () => clearInterval(looking));
 }
 
-/** The machine's own first process, seen from here: the last in the line of first children, once it is systemd. */
+/** Returns the host PID of the machine's init process: the first descendant that is systemd. */
 function systemOf(pid: number): number | null {
   try {
     if (readFileSync(`/proc/${pid}/comm`, 'utf8') === 'systemd\n') return pid;
@@ -175,7 +175,7 @@ function systemOf(pid: number): number | null {
         if (found !== null) return found;
       }
   } catch {
-    // It ended meanwhile.
+    // The process has exited in the meantime.
   }
   return null;
 }

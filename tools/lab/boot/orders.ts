@@ -1,5 +1,5 @@
-// What a launch would order for a swarm that forms here: the program packed and served, and for each `--on` the order
-// with its user data, by the launch's own hand. Only the asking is left to the caller.
+// Builds the launch requests for a swarm in the boot lab, with the launcher's own code: it packs and serves the
+// program, and renders the user data for each `--on`. The caller submits the requests.
 
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
@@ -19,10 +19,10 @@ export interface ServedProgram {
 }
 
 export interface OrdersInit extends ServedProgram {
-  /** As after `--on`. */
+  /** Values of `--on`. */
   readonly on: readonly string[];
   readonly ticket: string;
-  /** Where machines reach this process. */
+  /** The address at which machines reach this process. */
   readonly host: string;
   readonly lifeMs: number;
 }
@@ -32,7 +32,7 @@ function unwrap<T>(result: Result<T>): T {
   return result.value;
 }
 
-/** `distFolder`: what `npm run build` writes. The archive goes into `folder`. */
+/** `distFolder` is the output of `npm run build`. The archive is written to `folder`. */
 export async function serveProgram(distFolder: string, folder: string, host: string, machines: number): Promise<ServedProgram> {
   const outPath = join(folder, 'program.tar.gz');
   const bundle = unwrap(await packProgram({ distFolder, runtimePath: process.execPath, extras: [], outPath }));

@@ -1,5 +1,5 @@
-// The words that make a command run in a network namespace of its own, with a loopback and nothing else: what its
-// processes send stays between them. It dies with the caller.
+// Wraps a command to run in an isolated network namespace with only a loopback interface, so no traffic leaves it. The
+// command dies with the caller.
 
 export const inOwnNetwork = (command: readonly string[]): [string, ...string[]] => [
   'setpriv',

@@ -1,7 +1,6 @@
-// `npm run test:boot`: makes the Debian that machines boot from where there is none yet, and runs the tests that boot
-// machines, in a network namespace of their own. Where that cannot be done nothing is tested, and it says so; the exit
-// code is 0 then, or 1 with --required. `--kills N` also kills a launcher at N random moments;
-// `--suite trixie` boots a Debian 13 instead of 12.
+// `npm run test:boot`: builds the Debian base image if necessary, and runs the boot tests in an isolated network
+// namespace. If the prerequisites are missing, it says so and exits with 0, or with 1 under --required. `--kills N`
+// also kills a launcher at N random moments, and `--suite trixie` boots Debian 13 instead of 12.
 
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
@@ -26,7 +25,7 @@ function main(): number {
   });
   const suite = SUITES.find((each) => each === values.suite);
   if (suite === undefined) {
-    err(`--suite ${values.suite}: there are ${SUITES.join(', ')}`);
+    err(`invalid --suite ${values.suite}: use one of ${SUITES.join(', ')}`);
     return EXIT.badConfiguration;
   }
   const missing = missingForBoots();
@@ -34,7 +33,7 @@ function main(): number {
     err(`SKIPPED, nothing tested: ${missing}`);
     return values.required ? 1 : 0;
   }
-  out('looking for a Debian to boot; making one takes a minute, once');
+  out('preparing the Debian base image; the first build takes a minute');
   const base = baseDebian(suite);
   const tests = positionals.length > 0 ? positionals : ['test/integration/boot'];
   const vitest = [

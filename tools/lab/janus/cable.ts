@@ -1,6 +1,6 @@
-// A network namespace with one virtual cable to the caller's, and no other way out. Both last as long as the calling
-// process, whatever becomes of the programs inside: without the cable, what is still sent to its far end would leave by
-// the machine's default route.
+// A network namespace whose only link is a veth pair to the caller's namespace. Both last as long as the calling
+// process, even if the programs inside exit: without the link, traffic to its far end would leave by the machine's
+// default route.
 
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,30 +8,30 @@ import { findExecutable } from '../../../node/commands/parts/doctor-parts.ts';
 import { inOwnNetwork } from '../boot/own-network.ts';
 
 export interface Cable {
-  /** The end in the namespace, whose device is called `cable`. */
+  /** Address of the end in the namespace, whose device is named `cable`. */
   readonly host: string;
   readonly ownHost: string;
-  /** The words that run a command there; it dies with the caller. */
+  /** Wraps a command to run in the namespace. The command dies with the caller. */
   readonly inside: (command: readonly string[]) => [string, ...string[]];
 }
 
 const LOOK_MS = 100;
 const LOOKS_MAX = 100;
 
-/** Four addresses for each process id, of those set aside for benchmarks (RFC 2544). */
+/** Derives a /30 from the PID, within the range reserved for benchmarks (RFC 2544). */
 const addressOf = (pid: number, end: 1 | 2): string => `198.${18 + ((pid >> 14) & 1)}.${(pid >> 6) & 255}.${(pid & 63) * 4 + end}`;
 
-/** Why there can be none here with these programs at its end; empty when there can. */
+/** Returns the missing prerequisite for a namespace that runs these programs, or an empty string. */
 export function missingForCable(...programs: string[]): string {
   const missing = [...programs, 'ip', 'setpriv', 'unshare', 'nsenter'].filter((program) => findExecutable(program) === undefined);
   if (missing.length > 0) return `${missing.join(' and ')} not found`;
-  return spawnSync('unshare', ['--net', 'true']).status === 0 ? '' : 'only root makes network namespaces';
+  return spawnSync('unshare', ['--net', 'true']).status === 0 ? '' : 'creating network namespaces requires root';
 }
 
 export async function layCable(): Promise<Cable> {
   const [program, ...words] = inOwnNetwork(['sh', '-c', 'exec sleep infinity >&-']);
   const holder = spawn(program, words, { stdio: ['ignore', 'pipe', 'ignore'] });
-  // It closes its output when it is inside.
+  // The holder closes its output once it is in the namespace.
   await once(holder.stdout.resume(), 'end');
   holder.unref();
   const pid = holder.pid as number;
@@ -42,10 +42,10 @@ export async function layCable(): Promise<Cable> {
     input: `link add cable${pid} type veth peer name cable netns ${pid}\n${up(`cable${pid}`, ownHost)}`,
   });
   execFileSync('nsenter', [enter, 'ip', '-batch', '-'], { input: up('cable', host) });
-  // The kernel takes up to a second to call it running, and until then nobody gathers a candidate on it.
+  // The kernel takes up to a second to report the link as up, and no ICE candidate is gathered on it until then.
   const isRunning = (): boolean => String(execFileSync('nsenter', [enter, 'ip', 'link', 'show', 'cable'])).includes('state UP');
   for (let looks = 0; !isRunning(); looks++) {
-    if (looks === LOOKS_MAX) throw new Error('the cable to the namespace does not come up');
+    if (looks === LOOKS_MAX) throw new Error('the veth link to the namespace did not come up');
     await new Promise((resolve) => setTimeout(resolve, LOOK_MS));
   }
   return { host, ownHost, inside: (command) => ['setpriv', '--pdeathsig', 'KILL', 'nsenter', enter, ...command] };

@@ -1,17 +1,18 @@
-// The files of the lab's Janus: four plugins, the WebSocket API and the admin API, and no STUN, TURN or mDNS.
+// The configuration files of the lab's Janus: four plugins, the WebSocket API and the admin API, without STUN, TURN or
+// mDNS.
 
 export const SOCKET_PORT = 8188;
 export const ADMIN_PORT = 7088;
 export const ADMIN_SECRET = 'lab';
-/** Of VideoRoom and of AudioBridge. */
+/** Room ID in both VideoRoom and AudioBridge. */
 export const ROOM = 1234;
-/** Of Streaming: it plays the plain RTP that is sent to these ports, Opus and VP8. */
+/** The Streaming plugin's mountpoint. It relays plain RTP (Opus and VP8) that is sent to these ports. */
 export const MOUNTPOINT = { id: 1, audioPort: 5002, videoPort: 5004 } as const;
 
 const libraries = (names: string): string => names.replace(/\w+/g, 'libjanus_$&.so');
 const TALKING = 'audiolevel_event = true; audio_active_packets = 10; audio_level_average = 50';
 
-/** By name. `isTrickling`: Janus sends its candidates after its descriptions. */
+/** Returns the files by name. With `isTrickling`, Janus sends its ICE candidates after its session descriptions. */
 export const configuration = (folder: string, isTrickling: boolean): Record<string, string> => ({
   'janus.jcfg': `
 general: { configs_folder = "${folder}"; debug_level = 4; admin_secret = "${ADMIN_SECRET}" }

@@ -1,5 +1,5 @@
-// A Janus for tests and benchmarks, in a network namespace of its own: it offers no candidate on a loopback, and must
-// reach nobody else. It dies with the caller at the latest.
+// Starts a Janus server for tests and benchmarks in an isolated network namespace, because it offers no candidates on
+// loopback and must not reach any other host. It dies with the caller at the latest.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,16 +12,16 @@ import { ADMIN_PORT, ADMIN_SECRET, configuration, SOCKET_PORT } from './configur
 export interface Janus {
   readonly pid: number;
   readonly host: string;
-  /** Our end of the cable. */
+  /** Address of the caller's end of the veth link. */
   readonly ownHost: string;
-  /** Of its WebSocket API. */
+  /** URL of the WebSocket API. */
   readonly url: string;
   readonly adminUrl: string;
-  /** A request of the admin API; `path`: /SESSION or /SESSION/HANDLE. */
+  /** Sends an admin API request. `path` is /SESSION or /SESSION/HANDLE. */
   admin<Answer>(request: object, path?: string): Promise<Answer>;
-  /** What `handle_info` says of every handle. */
+  /** Returns the `handle_info` of every handle. */
   handles<Info>(): Promise<Info[]>;
-  /** The end of its log. */
+  /** Returns the end of its log. */
   output(): string;
   stop(): Promise<void>;
 }
@@ -30,7 +30,7 @@ const LOG_CHARACTERS = 20_000;
 const READY_MS_MAX = 30_000;
 const POLL_MS = 25;
 
-/** Why none can be started here; empty when one can. */
+/** Returns the missing prerequisite for starting Janus, or an empty string. */
 export const missingForJanus = (): string => missingForCable('janus');
 
 export async function startJanus({ isTrickling = false } = {}): Promise<Janus> {
@@ -62,7 +62,7 @@ export async function startJanus({ isTrickling = false } = {}): Promise<Janus> {
   };
   try {
     for (let waitedMs = 0; !(log.includes('WebSockets thread started') && log.includes('HTTP webserver started')); waitedMs += POLL_MS) {
-      if (child.exitCode !== null || waitedMs > READY_MS_MAX) throw new Error(`Janus did not get ready: ${log}`);
+      if (child.exitCode !== null || waitedMs > READY_MS_MAX) throw new Error(`Janus did not become ready: ${log}`);
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
     return janus;

@@ -1,6 +1,6 @@
-// What an empty OpenStack needs before a project can launch servers, made by its administrator: `accounts` right after
-// Keystone is there (projects, users, the catalog), `things` when the other services answer (networks, image, flavors).
-// Called by openstack.sh; runs once on a fresh installation and does not look for what is there.
+// Seeds a fresh OpenStack installation as its administrator, so that a project can launch servers. openstack.sh runs
+// `accounts` once Keystone is up (projects, users, catalog), and `things` once the other services respond (networks,
+// image, flavors). It is not idempotent.
 
 import { err } from '../../../node/adapters/terminal.ts';
 
@@ -53,7 +53,7 @@ async function fillAccounts(call: Call): Promise<void> {
     const user = await made(call, `${KEYSTONE}/users`, 'user', { name, password, domain_id: 'default' });
     await call('PUT', `${KEYSTONE}/projects/${project}/users/${user}/roles/${role(roleName)}`);
   }
-  // The internal identity endpoint is there already; without it Neutron would answer 500.
+  // The internal identity endpoint already exists. Without it, Neutron would return 500.
   const services = [
     ['compute', COMPUTE],
     ['placement', 'http://127.0.0.1:15778'],
@@ -84,7 +84,7 @@ async function fillThings(call: Call): Promise<void> {
   const flavors = [
     { name: 'm1.small', vcpus: 1, ram: 512, disk: 1 },
     { name: 'm1.medium', vcpus: 2, ram: 1024, disk: 1 },
-    // No host has such a disk, and no quota counts it.
+    // No host has a disk this large, and no quota counts it.
     { name: 'm1.giant', vcpus: 1, ram: 512, disk: 900_000_000 },
   ];
   for (const flavor of flavors) await made(call, `${COMPUTE}/flavors`, 'flavor', flavor);

@@ -1,6 +1,5 @@
-// `npm run test:openstack`: starts a real OpenStack on loopback (openstack.sh), runs the tests that want one against
-// it, and stops it again, whatever comes. Where Debian's packages are not installed nothing is tested, and it says so;
-// the exit code is 0 then, or 1 with --required.
+// `npm run test:openstack`: starts a real OpenStack on loopback (openstack.sh), runs its tests, and always stops it
+// afterward. If the Debian packages are not installed, it says so and exits with 0, or with 1 under --required.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -38,10 +37,10 @@ const VARIABLES = {
 
 function missingParts(): readonly string[] {
   const absent = PARTS.filter((path) => !existsSync(path));
-  return process.getuid?.() === 0 ? absent : [...absent, 'the rights of root'];
+  return process.getuid?.() === 0 ? absent : [...absent, 'root privileges'];
 }
 
-/** Resolves with whether it is ready. */
+/** Resolves to whether OpenStack became ready. */
 function readiness(child: ChildProcess): Promise<boolean> {
   return new Promise((resolve) => {
     child.stdout?.on('data', (chunk: Buffer) => {
@@ -68,7 +67,7 @@ async function main(): Promise<number> {
     env: childEnvironment({ NODE: process.execPath }),
   });
   const gone = new Promise((resolve) => child.once('exit', resolve));
-  // It notices by its stdin that this process has ended, also when that was killed.
+  // The script detects the exit of this process through its stdin, even after a kill.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => child.stdin?.end());
   try {
     if (!(await readiness(child))) {

@@ -1,6 +1,7 @@
-// `npm run demo:outage`: two zones on one machine, each a network namespace with the embedded target and a scout, and a
-// store that both targets need. It plays outage.yaml, shows what the seed says, and looks for itself whether a rule was
-// left. Further arguments are the seed's. Exit code: the run's, 1 when something was left, 104 when it cannot run here.
+// `npm run demo:outage`: simulates two zones on one machine, each a network namespace with the built-in target and a
+// scout, plus a store that both targets depend on. It runs outage.yaml, shows the seed's output, and verifies that no
+// firewall rule is left. Extra arguments are passed to the seed. It exits with the run's code, 1 if a rule was left, or
+// 104 if it cannot run here.
 
 import { existsSync, renameSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -23,7 +24,7 @@ async function startTarget(kit: SwarmKit, on: LabHost, store: LabHost): Promise<
   await until('the target listens', () => target.text().includes('"ready"') || null, [target]);
 }
 
-/** The seed's lines as they come, until it ends. They name the run folder by where it will be kept. */
+/** Prints the seed's output until it exits, with the run folder's final path substituted. */
 async function show({ seed, ticket, runFolder }: ScoutedSwarm, keptFolder: string): Promise<void> {
   let shownCount = 0;
   for (let isOver = false; !isOver; ) {
@@ -61,7 +62,7 @@ async function play(kit: SwarmKit, network: LabNetwork): Promise<number> {
     if (existsSync(swarm.runFolder)) renameSync(swarm.runFolder, keptFolder);
     const left = [a, b].map((host) => host.run(['nft', 'list', 'tables'])).join('');
     say(left === '' ? `no rule is left on either host; exit ${exitCode}` : `left behind: ${left}`);
-    // Once more, since the rest of the summary has pushed it off the screen.
+    // Repeat the impact table, because the rest of the summary has scrolled it off the screen.
     out(IMPACT_TABLE.exec(swarm.seed.text())?.[0] ?? '');
     return left === '' ? exitCode : EXIT.internalFault;
   } finally {

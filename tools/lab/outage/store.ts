@@ -1,4 +1,4 @@
-// The demo's store as a process, so that it can live on a host of the lab: `store.ts HOST PORT`.
+// Runs the demo's store as a separate process, so that it can live on a lab host: `store.ts HOST PORT`.
 
 import { serveStore } from '../../target/store.ts';
 
