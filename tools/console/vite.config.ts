@@ -1,5 +1,5 @@
-// Builds the console's page into dist/console: everything local, no inline script or style, the editor as a chunk of
-// its own that is loaded when somebody edits. `npm run build` calls it.
+// Builds the console page into dist/console for `npm run build`, with no external resources and no inline scripts or
+// styles. The editor is a separate, lazily loaded chunk.
 
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vite';
@@ -14,7 +14,7 @@ export default defineConfig({
     emptyOutDir: true,
     target: 'es2023',
     assetsInlineLimit: 0,
-    // A polyfill would be an inline script in old browsers' way.
+    // The polyfill would need an inline script, which the CSP forbids.
     modulePreload: { polyfill: false },
     reportCompressedSize: true,
     chunkSizeWarningLimit: 700,

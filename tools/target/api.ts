@@ -1,6 +1,6 @@
-// The routes that are load: meetings, participants, login, webcasts. Thin on purpose: validate, call the state, answer. Bodies
-// are checked by fastify's JSON Schema (numbers are taken for strings, so that ${passcode} may stand unquoted in a
-// scenario). The route table with examples is in README.md.
+// The HTTP routes of the target that receive load: meetings, participants, login and webcasts. Fastify validates the
+// bodies and coerces numbers to strings, so that a scenario can use ${passcode} unquoted. README.md lists the routes
+// with examples.
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { begin } from './counters.ts';
@@ -22,7 +22,7 @@ import { webrtcRoutes } from './webrtc/routes.ts';
 const REFUSALS: Record<Refusal, { status: number; message: string }> = {
   unknown_meeting: { status: 404, message: 'there is no such meeting' },
   unknown_participant: { status: 404, message: 'there is no such participant in this meeting' },
-  wrong_passcode: { status: 403, message: 'the passcode does not fit this meeting' },
+  wrong_passcode: { status: 403, message: 'wrong passcode for this meeting' },
   too_many_meetings: { status: 409, message: 'the limit of meetings is reached' },
   too_many_participants: { status: 409, message: 'the limit of participants is reached' },
 };
@@ -51,7 +51,7 @@ function summaryOf(service: Service, meeting: Meeting) {
   return { id: meeting.id, title: meeting.title, participants: meeting.participants.size, connected };
 }
 
-/** Addresses are given as the client reached us, so that they also hold behind a forwarded port. */
+/** Builds the URL from the request's Host header, so that it also works behind a forwarded port. */
 function roomUrlOf(request: FastifyRequest, meetingId: string): string {
   return `ws://${request.host}/rooms/${meetingId}`;
 }
@@ -113,22 +113,22 @@ function addParticipantRoutes(scope: FastifyInstance, service: Service): void {
 function addLoginRoutes(scope: FastifyInstance, service: Service): void {
   scope.post<{ Body: { user: string; password: string } }>('/api/login', { schema: { body: LOGIN_BODY } }, (request, reply) => {
     const { user, password } = request.body;
-    if (password.length < PASSWORD_LENGTH_MIN)
-      return reply.code(401).send({ error: 'wrong_password', message: 'the password does not fit' });
+    if (password.length < PASSWORD_LENGTH_MIN) return reply.code(401).send({ error: 'wrong_password', message: 'wrong password' });
     return reply.send({ token: loginTokenOf(service.options.seed, user) });
   });
 
   scope.get('/api/me', (request, reply) => {
     const token = /^Bearer (.+)$/.exec(request.headers.authorization ?? '')?.[1];
     const user = token === undefined ? undefined : userOfLoginToken(service.options.seed, token);
-    if (user === undefined) return reply.code(401).send({ error: 'wrong_token', message: 'log in first and send the token as a Bearer' });
+    if (user === undefined)
+      return reply.code(401).send({ error: 'wrong_token', message: 'log in first and send the token as a bearer token' });
     return reply.send({ user });
   });
 }
 
 const POLL_BODY = object({ question: text(1, 500), choices: { type: 'array', items: text(1, 200), minItems: 1, maxItems: 20 } }, []);
 
-/** Any id is a webcast: it begins with its first viewer. */
+/** Any ID is valid. A webcast starts with its first viewer. */
 function addWebcastRoutes(scope: FastifyInstance, service: Service): void {
   scope.post<{ Params: { id: string } }>('/api/webcasts/:id/viewers', (request, reply) => {
     const viewerId = service.nextViewer();
@@ -147,13 +147,13 @@ function addWebcastRoutes(scope: FastifyInstance, service: Service): void {
     { schema: { body: POLL_BODY } },
     (request, reply) => {
       const webcast = service.webcasts?.find(request.params.id);
-      if (webcast === undefined) return reply.code(409).send({ error: 'no_viewers', message: 'nobody watches this webcast' });
+      if (webcast === undefined) return reply.code(409).send({ error: 'no_viewers', message: 'this webcast has no viewers' });
       return reply.code(201).send({ poll: webcast.ask(request.body ?? {}), viewers: webcast.viewers.size });
     },
   );
 }
 
-/** Where to go on from here; also what somebody gets who knows only the address. */
+/** The index page, which links to the main routes. */
 function addFrontPage(scope: FastifyInstance): void {
   scope.get('/', (request, reply) =>
     reply.send({
@@ -164,7 +164,7 @@ function addFrontPage(scope: FastifyInstance): void {
   );
 }
 
-/** All load routes, behind the gate; unknown paths are load too and get 404 as `other`. */
+/** Registers all load routes behind the gate. Unknown paths also count as load, as `other`, and get 404. */
 export async function loadRoutes(scope: FastifyInstance, { service }: { service: Service }): Promise<void> {
   scope.addHook('onRequest', gateHook(service));
   scope.setNotFoundHandler((_request, reply) => reply.code(404).send({ error: 'not_found', message: 'there is no such route' }));

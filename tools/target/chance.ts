@@ -1,8 +1,8 @@
-// Randomness of the embedded target as arithmetic: the n-th draw of a stream is a pure function of (seed, stream, n).
-// So the fate of the n-th request is known before the run, whatever arrives in between, and a test can count injected
-// errors exactly. It is not the generator's randomness on purpose: one bug must not be able to cancel out in both.
+// Deterministic random numbers for the embedded target: the nth draw of a stream depends only on the seed, the stream
+// and n. The outcome of the nth request is therefore known in advance, and tests can count injected errors exactly. The
+// code is deliberately independent of the load generator's, so that one bug cannot cancel out in both.
 
-/** Each purpose has its own stream, so that one more draw for one purpose does not shift the others. */
+/** Each purpose has its own stream, so that an extra draw for one does not shift the others. */
 export const STREAMS = {
   fate: 1,
   jitter: 2,
@@ -22,7 +22,7 @@ export const STREAMS = {
 } as const;
 export type Stream = (typeof STREAMS)[keyof typeof STREAMS];
 
-/** The finaliser of MurmurHash3 (Appleby, 32 bit): every input bit reaches every output bit. */
+/** The 32-bit finalizer of MurmurHash3 (Appleby), in which every input bit affects every output bit. */
 function mix(input: number): number {
   let hash = input | 0;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
@@ -30,12 +30,12 @@ function mix(input: number): number {
   return (hash ^ (hash >>> 16)) >>> 0;
 }
 
-/** 32 random-looking bits for draw `index` of `stream`. */
+/** Returns 32 pseudo-random bits for draw `index` of `stream`. */
 export function bitsAt(seed: number, stream: Stream, index: number): number {
   return mix(mix(mix(seed + 0x9e3779b9) + stream) + Math.imul(index, 0x9e3779b1));
 }
 
-/** A number in [0, 1) for draw `index` of `stream`. */
+/** Returns a number in [0, 1) for draw `index` of `stream`. */
 export function drawAt(seed: number, stream: Stream, index: number): number {
   return bitsAt(seed, stream, index) / 2 ** 32;
 }

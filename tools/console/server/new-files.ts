@@ -1,7 +1,6 @@
-// Files that come into the console's folder without being typed there: a scenario for an address, and what somebody
-// drops onto the page: a scenario, a table, or another tool's file, which becomes a scenario. Nothing is written over:
-// where a name is taken, a person who chose it is told, and a file that merely came with it gets a number. Names and
-// contents come from a browser, so a name is only ever one in this folder.
+// Adds files to the console's folder: a scenario generated for a URL, or an uploaded scenario, data table or file to
+// import. Existing files are never overwritten: a name that the user chose is rejected if it is taken, and an uploaded
+// file's name gets a number. Names and contents are untrusted, so files are confined to the folder.
 
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, extname, join, relative } from 'node:path';
@@ -22,15 +21,15 @@ import type { ScenarioFolder } from './scenario-folder.ts';
 import { totalOf } from './total.ts';
 
 export interface NewFiles {
-  /** A scenario for an address. */
+  /** Creates a scenario for a URL. */
   make(request: NewRequest): Promise<Result<AddedView>>;
-  /** A file as somebody has it. */
+  /** Adds an uploaded file. */
   take(request: FileRequest): Result<AddedView>;
 }
 
 const NUMBER_MAX = 99;
 const STEM_LENGTH_MAX = 80;
-/** As importers know a text that has no file. */
+/** The name that importers use for text without a file. */
 const PASTED = 'standard input';
 const TABLE = /\.(csv|tsv|xlsx)$/i;
 const SCENARIO = /\.ya?ml$/i;
@@ -42,24 +41,24 @@ const wrongField = (key: 'address' | 'path' | 'name', message: string, hint?: st
   ...(hint === undefined ? {} : { hint }),
 });
 
-/** Null: it may be one. */
+/** Returns null if the address is valid. */
 function addressProblem(address: string): Problem | null {
-  if (/\s/.test(address)) return wrongField('address', 'an address has no blanks in it', 'such as https://my-service.example/');
+  if (/\s/.test(address)) return wrongField('address', 'an address must not contain spaces', 'such as https://my-service.example/');
   if (!isAddress(address)) {
-    const hint = /^[\w.-]+(:\d+)?([/?].*)?$/.test(address) ? `perhaps http://${address}` : 'such as https://my-service.example/';
-    return wrongField('address', 'begin with http://, https://, ws://, wss://, sip: or h323:', hint);
+    const hint = /^[\w.-]+(:\d+)?([/?].*)?$/.test(address) ? `did you mean http://${address}?` : 'such as https://my-service.example/';
+    return wrongField('address', 'the address must begin with http://, https://, ws://, wss://, sip: or h323:', hint);
   }
   const callScheme = /^(sip|h323)/i.exec(address)?.[0].toLowerCase();
   const [, host = ''] = (callScheme ? /^\w+:(?:[^@]*@)?([^;?]*)/i : /^\w+:\/\/(?:[^/?#]*@)?([^/?#]*)/).exec(address) ?? [];
   if (host !== '' && (callScheme || URL.parse(address) !== null)) return null;
   return wrongField(
     'address',
-    'this address names no host',
+    'this address has no host',
     callScheme ? `such as ${callScheme}:100@my-service.example` : 'such as https://my-service.example/',
   );
 }
 
-/** A name that is safe in a folder, in a scenario and on a command line. */
+/** Returns a file name that is safe in a folder, in a scenario and on a command line. */
 function plainName(name: string): string {
   const safe = name
     .normalize('NFC')
@@ -74,7 +73,7 @@ function numbered(name: string, number: number): string {
   return number === 1 ? name : `${basename(name, end)}-${number}${end}`;
 }
 
-/** Writes a file that is not there yet. Problem: QUILT_CONSOLE_TAKEN, or why it cannot be written. */
+/** Creates a file. Fails with QUILT_CONSOLE_TAKEN if it exists, or with the write error. */
 function writeNew(path: string, bytes: string | Uint8Array): Result<null> {
   try {
     writeFileSync(path, bytes, { flag: 'wx' });
@@ -83,12 +82,16 @@ function writeNew(path: string, bytes: string | Uint8Array): Result<null> {
     const { code, message } = error as NodeJS.ErrnoException;
     const name = basename(path);
     if (code !== 'EEXIST')
-      return fail({ code: 'QUILT_FILE', message: `${name} cannot be written: ${message}`, hint: 'may the console write in its folder?' });
+      return fail({
+        code: 'QUILT_FILE',
+        message: `${name} cannot be written: ${message}`,
+        hint: 'check that the console has write permission for its folder',
+      });
     return fail({
       code: 'QUILT_CONSOLE_TAKEN',
       key: 'body.path',
-      message: `${name} is there already`,
-      hint: 'choose another name, or open that one',
+      message: `${name} already exists`,
+      hint: 'choose another name, or open the existing file',
     });
   }
 }
@@ -101,7 +104,7 @@ const isThereJustSo = (path: string, bytes: Uint8Array): boolean => {
   }
 };
 
-/** Its name, or that with a number: the first that nothing else has. Null = all are taken. */
+/** Returns the name, with a number if necessary, that is unused or holds identical contents. Returns null if all are taken. */
 function freeName(folder: string, name: string, bytes: Uint8Array): string | null {
   for (let number = 1; number <= NUMBER_MAX; number++) {
     const free = numbered(name, number);
@@ -110,13 +113,13 @@ function freeName(folder: string, name: string, bytes: Uint8Array): string | nul
   return null;
 }
 
-/** Writes it there under a free name, and answers which. What is there just so is left as it is. */
+/** Writes the file under a free name and returns that name. An identical existing file is reused. */
 function writeBeside(folder: string, name: string, bytes: Uint8Array): Result<string> {
   const free = freeName(folder, name, bytes);
   if (free === null)
     return fail({
       code: 'QUILT_CONSOLE_TAKEN',
-      message: `${name} is there already, ${NUMBER_MAX} times`,
+      message: `${name} and its numbered variants up to ${NUMBER_MAX} already exist`,
       hint: 'give the file another name',
     });
   if (isThereJustSo(join(folder, free), bytes)) return ok(free);
@@ -124,27 +127,27 @@ function writeBeside(folder: string, name: string, bytes: Uint8Array): Result<st
   return written.ok ? ok(free) : written;
 }
 
-/** On the page a problem stands without its file. */
+/** Prefixes problems with the file name, which the page would not show otherwise. */
 const named = (name: string, problems: readonly Problem[]): ReturnType<typeof fail> =>
   fail(...problems.map((problem) => ({ ...problem, message: `${name} ${problem.message}` })));
 
-/** Ours, not some other program's YAML. */
+/** Distinguishes a scenario from other YAML files. */
 function isScenario(text: string): boolean {
   try {
     const { groups } = parse(text) as { groups?: unknown };
     return typeof groups === 'object' && groups !== null;
   } catch {
-    // With a mistake in it: whoever wrote it wants to mend it here.
+    // Accept a scenario with a syntax error, so that the user can fix it in the editor.
     return /^groups\s*:/m.test(text);
   }
 }
 
-/** `root`: a real path. */
+/** `root` must be a real path, without symbolic links. */
 export function createNewFiles(root: string, { inside }: Pick<ScenarioFolder, 'inside'>): NewFiles {
   const placeOf = (path: string): Result<string> => {
     const real = inside(path);
     if (real !== null && !basename(path).startsWith('-')) return ok(real);
-    return fail(wrongField('path', 'this is no name for a scenario in this folder', 'such as my-service.yaml'));
+    return fail(wrongField('path', 'this is not a valid scenario path in this folder', 'such as my-service.yaml'));
   };
 
   const takeTable = (name: string, bytes: Uint8Array): Result<AddedView> => {
@@ -153,7 +156,7 @@ export function createNewFiles(root: string, { inside }: Pick<ScenarioFolder, 'i
     const written = writeBeside(root, name, bytes);
     if (!written.ok) return written;
     const columns = read.value.table.columns.map((column) => `\${data.${column}}`).join(', ');
-    const use = `A scenario has it with data: { people: { file: ${written.value} } }, a group with data: people. Its columns are ${columns}.`;
+    const use = `To use it, add data: { people: { file: ${written.value} } } to a scenario and data: people to a group. Its columns are ${columns}.`;
     return ok({ path: null, files: [written.value], notes: [use, ...read.value.notes.map(({ message }) => message)], command: null });
   };
 
@@ -172,7 +175,7 @@ export function createNewFiles(root: string, { inside }: Pick<ScenarioFolder, 'i
     const { notes, needsSource } = imported.value;
     const made = writeTotal(imported.value.text, totalOf(total));
     if (made.length > SCENARIO_LENGTH_MAX) {
-      const message = `${name} makes a scenario that is too long for this page`;
+      const message = `the scenario imported from ${name} is too long for this page`;
       return fail({ code: 'QUILT_IMPORT', message, hint: 'record a shorter visit' });
     }
     const source = needsSource ? writeBeside(folder, name, bytes) : null;

@@ -1,5 +1,4 @@
-// What would run, for the page to draw: the plan as `quilt-swarm plan` places it, on N nodes of this computer or on the
-// machines of a launch, with its curve, groups, thresholds and targets.
+// Builds the plan preview for the page, as `quilt-swarm plan` computes it for local nodes or cloud instances.
 
 import { parse } from 'yaml';
 import { targetsOf } from '../../../node/base/host-port.ts';
@@ -70,7 +69,7 @@ export async function planOf({ scenario, text, nodes, machines, command, start }
   };
 }
 
-/** Sum of the highest points of all groups that count so; null = there is none. */
+/** Sums the peaks of all groups whose load has this unit. Returns null if there are none. */
 function levelIn({ groups }: ValidScenario, unit: 'endpoints' | 'rate'): number | null {
   const level = groups.reduce((sum, { load }) => sum + (load.unit === unit ? levelOf(load.segments) : 0), 0);
   return level === 0 ? null : level;
@@ -80,7 +79,7 @@ const peakOf = (shards: Plan['shards']): number =>
   shards.reduce((sum, shard) => sum + (shard.kind === 'endpoints' ? shard.activeMax : 0), 0);
 const coresOf = (shards: Plan['shards']): number => shards.reduce((sum, { costMillicores }) => sum + costMillicores, 0) / 1000;
 
-/** What is under `variables:` as it is written: each bare, or as `default:` beside its description. */
+/** Reads the defaults and descriptions under `variables:`. Each variable is a plain value or a mapping with `default:`. */
 function variablesIn(text: string): Pick<GoodPlan, 'variables' | 'descriptions'> {
   const { variables } = parse(text) as { variables?: Record<string, unknown> };
   const rows = Object.entries(variables ?? {}).map(([name, value]) => {

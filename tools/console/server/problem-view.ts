@@ -1,4 +1,4 @@
-// A problem as the page gets it: every field there, and null where there is nothing to say.
+// Converts a problem to its API form, with null for absent fields.
 
 import type { Problem } from '../../../node/base/errors.ts';
 import type { ProblemView } from '../protocol.ts';

@@ -1,14 +1,14 @@
-// What a request is answered that is not carried out: one shape, and the status that fits the first problem.
+// Builds error responses. The first problem determines the body and the HTTP status.
 
 import type { FastifyReply } from 'fastify';
 import type { Problem } from '../../../node/base/errors.ts';
 import type { Refusal } from '../protocol.ts';
 import type { RefusedStatus } from '../schemas/problems.ts';
 
-/** The request itself was wrong: its parameters or its body. */
+/** The error code for invalid parameters or an invalid body. */
 export const BAD_REQUEST = 'QUILT_CONSOLE_REQUEST';
 
-/** What is not there, and what was asked wrongly; anything else was understood, and the state of things forbids it. */
+/** HTTP status by error code. All other codes get 409. */
 const STATUS_OF: Readonly<Record<string, RefusedStatus>> = {
   [BAD_REQUEST]: 400,
   QUILT_CONSOLE_CODE: 401,
@@ -21,7 +21,7 @@ export function refusalOf({ code, message, hint, line, column, key }: Problem, m
 }
 
 export function refuse(reply: FastifyReply, problems: readonly Problem[], status?: RefusedStatus): FastifyReply {
-  const [problem = { code: 'QUILT_CONSOLE_FAULT', message: 'refused without a reason' } as const] = problems;
+  const [problem = { code: 'QUILT_CONSOLE_FAULT', message: 'the request was rejected for an unknown reason' } as const] = problems;
   return reply
     .code(status ?? STATUS_OF[problem.code] ?? 409)
     .type('application/json; charset=utf-8')

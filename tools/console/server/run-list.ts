@@ -1,5 +1,5 @@
-// Runs that were made in the folder of the console, newest first, as their folders tell it: what each came to, its
-// summary, and how it was started. Names come from a browser: only a plain name of a folder below runs/ is one.
+// Reads the stored runs in the console's folder: verdict, summary, timeline and start arguments. Run IDs are untrusted,
+// so only plain names of folders in runs/ are accepted.
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ import { RUN_FILES, startOfFolder } from '../../../node/runtime/run-folder.ts';
 import type { RunRow } from '../protocol.ts';
 
 const RUNS_MAX = 200;
-const NO_RUN: Problem = { code: 'QUILT_NO_RUN', message: 'there is no such run here', hint: 'GET /api/v1/runs lists them' };
+const NO_RUN: Problem = { code: 'QUILT_NO_RUN', message: 'no such run', hint: 'GET /api/v1/runs lists them' };
 
 export interface RunList {
   runs(): readonly RunRow[];
@@ -24,7 +24,7 @@ export interface RunList {
   summary(id: string): Promise<Result<Summary>>;
   /** By the second. */
   timeline(id: string): Promise<Result<LiveTimeline>>;
-  /** How the run was started, and the scenario's text that it had; null = that is not known any more. */
+  /** Returns the start record and the scenario text of a run. The text is null if it was not stored. */
   started(id: string): Result<{ readonly record: StartedRecord; readonly text: string | null }>;
 }
 
@@ -49,7 +49,8 @@ export function createRunList(root: string): RunList {
     async summary(id) {
       const folder = folderOf(id);
       const stored = folder === null ? null : await reportOf(folder);
-      if (stored === null) return fail({ code: 'QUILT_NO_SUMMARY', message: `run ${id} has no summary`, hint: 'it may still be going on' });
+      if (stored === null)
+        return fail({ code: 'QUILT_NO_SUMMARY', message: `run ${id} has no summary`, hint: 'the run may still be in progress' });
       return ok(stored.summary);
     },
     async timeline(id) {
@@ -62,8 +63,8 @@ export function createRunList(root: string): RunList {
       if (folder === null || record === null)
         return fail({
           code: 'QUILT_NOT_KEPT',
-          message: `how run ${id} was started is not known`,
-          hint: 'runs of older versions did not keep it: start its scenario in Catapult',
+          message: `the start arguments of run ${id} were not recorded`,
+          hint: 'earlier releases did not record them; start the scenario from Catapult',
         });
       const path = join(folder, RUN_FILES.scenario);
       return ok({ record, text: existsSync(path) ? readFileSync(path, 'utf8') : null });
@@ -86,7 +87,7 @@ function runRow(id: string, folder: string): RunRow {
   };
   if (!existsSync(path)) {
     if (isRunning(folder)) return { ...unknown, verdict: 'running' };
-    // As its report will say it, which takes a while to make.
+    // Use the verdict that the report will have, because building the report is slow.
     const lost = { verdict: 'fail', exitCode: EXIT.quorumLost, reason: `the coordinator was lost: ${UNJUDGED}` } as const;
     return lostPlace(folder) === null ? unknown : { ...unknown, ...lost };
   }

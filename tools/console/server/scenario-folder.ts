@@ -1,6 +1,6 @@
-// The scenarios of the folder that the console was started in. Paths come from a browser: they must lead to a YAML file
-// inside the folder, links included. Listing a file parses it and never runs anything. Others write the same files: who
-// names the version that they know is refused when there is another.
+// Reads and writes the scenarios in the console's folder. Paths are untrusted and must resolve, after symbolic links,
+// to a YAML file inside the folder. Listing parses files but executes nothing. A request that names a version is
+// rejected if the file has changed since.
 
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, realpathSync, renameSync, statSync, writeFileSync } from 'node:fs';
@@ -18,38 +18,38 @@ const FOLDERS = ['', 'scenarios'];
 export interface ScenarioFolder {
   scenarios(): readonly ScenarioRow[];
   read(path: string): Result<string>;
-  /** What a run of it reads, and the folder from which its own files count. `version`: the text that is meant; undefined = whatever is there. */
+  /** Returns the text and the folder that its relative paths refer to. If `version` is given, the file must match it. */
   source(path: string, version?: string): Result<{ readonly text: string; readonly folder: string }>;
-  /** `version`: the text that is written over; undefined = whatever is there. */
+  /** Writes a scenario. If `version` is given, the existing file must match it. */
   save(path: string, text: string, version?: string): Result<{ readonly command: string }>;
-  /** The real path of a scenario that may be there; null = it must not be touched. */
+  /** Returns the real path of a scenario, which need not exist, or null if the path is not allowed. */
   inside(path: string): string | null;
 }
 
 const NOT_THERE: Problem = {
   code: 'QUILT_CONSOLE_PATH',
-  message: 'there is no such scenario here',
-  hint: 'a YAML file in the folder of the console',
+  message: 'no such scenario',
+  hint: "specify a YAML file in the console's folder",
 };
 
-/** Of a text, as an entity tag (RFC 9110, 8.8.3). */
+/** Returns the entity tag of a text (RFC 9110, 8.8.3). */
 export const versionOf = (text: string): string => `"${createHash('sha256').update(text).digest('base64url').slice(0, 22)}"`;
 
-/** Whatever editor saved it: what the page shows is written back in its place. */
+/** Reads a file in any supported encoding, because the page writes back what it displays. */
 function textIn(path: string): string {
   const bytes = readFileSync(path);
   const decoded = decodeText(bytes);
   return decoded.ok ? decoded.value.text : bytes.toString();
 }
 
-/** `text`: what the file has now; null = it is gone. Null = that is what was known. */
+/** Returns a problem unless the file still has this version. `text` is null if the file was deleted. */
 function changedSince(version: string | undefined, path: string, text: string | null): Problem | null {
   if (version === undefined || (text !== null && versionOf(text) === version)) return null;
-  const message = `${path} ${text === null ? 'is gone' : 'has changed'} since it was read here`;
-  return { code: 'QUILT_CONSOLE_CHANGED', message, hint: 'read it again, or write over what is there now' };
+  const message = `${path} ${text === null ? 'was deleted' : 'has changed'} since it was loaded`;
+  return { code: 'QUILT_CONSOLE_CHANGED', message, hint: 'reload it, or overwrite the current file' };
 }
 
-/** `root`: a real path. */
+/** `root` must be a real path, without symbolic links. */
 export function createScenarioFolder(root: string): ScenarioFolder {
   const inside = (path: string): string | null => {
     if (!/\.ya?ml$/.test(path) || path.includes('\0')) return null;
@@ -90,7 +90,7 @@ export function createScenarioFolder(root: string): ScenarioFolder {
         .sort()
         .slice(0, SCENARIOS_MAX)
         .map(rowOf)
-        // Other YAML files lie around too.
+        // Skip YAML files that are not scenarios.
         .filter(({ isValid }) => isValid),
     read(path) {
       const real = inside(path);

@@ -1,37 +1,38 @@
-// Who may look and who may steer: a link from the operator's terminal holds a code, good once and for ten minutes; it
-// becomes a session, which a cookie carries. A reader's code is good as often as it is used, for a week, and gives a
-// session that can change nothing. Codes travel in the fragment of an address, which no server and no log ever sees.
-// Scripts have tokens, which they send in a header: no code and no cookie is one, and no token is either. All of it is
-// random, compared by hash, bounded in number and in time. A keeper makes sessions and tokens outlive the server, so
-// that an open page comes back to one that was restarted: it gets hashes only.
+// Login codes, sessions and tokens. A link from the terminal contains a code that is exchanged for a session cookie. An
+// operator code is valid once, for ten minutes; a read-only code is reusable for a week. Codes are sent in the URL
+// fragment, which does not reach servers or logs. Scripts use bearer tokens, which are not interchangeable with codes
+// or cookies.
+//
+// All secrets are random, compared by hash, and limited in number and lifetime. An optional store persists the hashes,
+// so that open pages survive a restart of the server.
 
 import { createHash, randomBytes } from 'node:crypto';
 
 export type Role = 'operator' | 'reader';
 
 export interface Sessions {
-  /** For a link; an operator's code is good once. */
+  /** Creates a login code for a link. */
   code(role: Role): string;
-  /** The session's token, or null when the code is wrong, used or too old. */
+  /** Returns a session token, or null if the code is invalid, used or expired. */
   login(code: string): string | null;
   roleOf(token: string | undefined): Role | null;
   logout(token: string): void;
-  /** For a script; good until it expires or is ended. */
+  /** Creates a bearer token for a script, valid until it expires or is revoked. */
   token(role: Role): string;
   roleOfToken(token: string | undefined): Role | null;
   endToken(token: string): void;
-  /** Ends every session, link and token there is. */
+  /** Revokes all sessions, codes and tokens. */
   forget(): void;
 }
 
-/** Holds one text over restarts. */
+/** Persists one text across restarts. */
 export interface SessionKeeper {
   load(): string | null;
   save(text: string): void;
 }
 
 export interface SessionsInit {
-  /** Wall clock: what is kept is read by a later process. */
+  /** The wall clock, because a later process reads the stored expiry times. */
   readonly wallNowMs: () => number;
   readonly keeper?: SessionKeeper;
   readonly random?: () => string;
@@ -41,7 +42,7 @@ const CODE_MS_MAX = 10 * 60_000;
 const READER_CODE_MS_MAX = 7 * 24 * 3_600_000;
 const SESSION_MS_MAX = 12 * 3_600_000;
 const SESSIONS_MAX = 64;
-/** A script outlives its author's day; a token that was lost does not outlive the week. */
+/** Long enough for unattended scripts, but a leaked token expires within a week. */
 const TOKEN_MS_MAX = 7 * 24 * 3_600_000;
 const TOKENS_MAX = 64;
 const CODES_MAX = 64;
@@ -68,7 +69,7 @@ function bookOf(rows: unknown): Book {
   return book;
 }
 
-/** What cannot be read is forgotten: people log in again. */
+/** Unreadable data is discarded, so users must log in again. */
 function restore(text: string | null): { codes: Book; sessions: Book; tokens: Book } {
   try {
     const { codes, sessions, tokens } = JSON.parse(text ?? '{}') as { codes?: unknown; sessions?: unknown; tokens?: unknown };

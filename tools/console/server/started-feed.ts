@@ -1,11 +1,11 @@
-// What this console started, as messages for watchers: the newest, and whether it is another than was told.
+// Turns the state of the started process into live messages, and suppresses unchanged ones.
 
 import type { LiveMessage, StartedView } from '../protocol.ts';
 
 export interface StartedFeed {
-  /** Null = nothing new. */
+  /** Returns the next message, or null if nothing has changed. */
   next(): string | null;
-  /** What was told last; null = nothing yet, or nothing that still counts. */
+  /** Returns the last message, or null if there is none or it no longer applies. */
   last(): string | null;
 }
 

@@ -1,8 +1,7 @@
-// The run that this console started last: a process of its own, which goes on when the console is closed. What it says
-// goes into a file without a name, which both hold open: a pipe would break with the console, and the run's complaints
-// with it. Only the end of it is read. Others start runs in the same folder: the newest is the one to watch, unless
-// somebody asks for this console's own, and what became of an older one is nothing to tell over it. What goes on beside
-// the one that is watched is told.
+// Manages the process that this console started last, which outlives the console. Its standard error goes to an
+// unlinked file that both hold open, because a pipe would break when the console exits. Other users may start runs in
+// the same folder: the newest run is watched unless the user selects this console's own, and a concurrent run is
+// reported alongside it.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, existsSync, fstatSync, mkdtempSync, openSync, readSync, realpathSync, rmSync, statSync } from 'node:fs';
@@ -21,24 +20,24 @@ import type { StartedView, WatchRequest } from '../protocol.ts';
 
 const SAID_BYTES_MAX = 8 * 1024;
 const SAID_LINES_MAX = 60;
-/** From the first file in a run's folder to its seed's process id, on a busy machine. A run that died between is taken for one that forms for so long. */
+/**
+ * Maximum time from the first file in a run folder to the seed's PID file on a busy machine. A run that dies in between
+ * counts as forming for this long.
+ */
 const BEGIN_MS_MAX = 20_000;
 
 export interface StartedRun {
-  /** `command`: as a person would type it. */
+  /** `command` is the command line to display. */
   start(verb: StartedView['verb'], args: readonly string[], command: string): void;
   view(): StartedView | null;
-  /**
-   * Of the run that is watched: the same, unless one that was started elsewhere came after it. Then that, or null where
-   * it was over before it was seen.
-   */
+  /** Returns the process of the watched run. For a newer run that was started elsewhere, returns null if it ended before it was seen. */
   watched(): StartedView | null;
   isRunning(): boolean;
-  /** Of the run that is watched: the newest, whoever started it; null while what was started last here has none yet. */
+  /** Returns the folder of the watched run, or null while the process started here has none yet. */
   runFolder(): string | null;
-  /** False = what was started last here has no run. */
+  /** Returns false if the console's own run is requested but does not exist. */
   watch(run: WatchRequest['run']): boolean;
-  /** As Ctrl-C in its terminal would; answers its process id, or null when nothing runs. */
+  /** Sends SIGINT and returns the process ID, or null if no process is running. */
   interrupt(): number | null;
 }
 
@@ -54,14 +53,14 @@ function endOf(fd: number): string[] {
   const bytes = Buffer.alloc(Math.min(size, SAID_BYTES_MAX));
   const length = readSync(fd, bytes, 0, bytes.byteLength, size - bytes.byteLength);
   const lines = bytes.toString('utf8', 0, length).split('\n');
-  // The first may be half a line.
+  // The first line may be incomplete.
   return lines
     .slice(size > bytes.byteLength ? 1 : 0)
     .filter((line) => line.trim() !== '')
     .slice(-SAID_LINES_MAX);
 }
 
-/** Its process is at work, or about to be. */
+/** Returns whether the run's process is running or still starting. */
 function isAlive(folder: string): boolean {
   if (isAnswering(folder)) return true;
   const first = statSync(join(folder, RUN_FILES.started), { throwIfNoEntry: false });
@@ -69,15 +68,15 @@ function isAlive(folder: string): boolean {
   return first !== undefined && !hasBegun && wallNowMs() - first.mtimeMs < BEGIN_MS_MAX;
 }
 
-/** `root`: the folder that runs are started in. */
+/** `root` is the working folder of the started processes. */
 export function createStartedRun(root: string): StartedRun {
   let last: { child: ChildProcess; fd: number; verb: StartedView['verb']; command: string; failure: string | null } | null = null;
   let before: string | null = null;
-  /** Of what was started last here: the first that came after it, while it lived. */
+  /** The run folder of the process started here: the first folder that appeared while it was running. */
   let own: string | null = null;
-  /** Started elsewhere, and seen alive. */
+  /** A run that was started elsewhere and was seen running. */
   let others: string | null = null;
-  /** The newest when somebody asked for this console's own instead; null = nobody did. */
+  /** The newest run at the time when the user selected this console's own run, or null. */
   let passedOver: string | null = null;
 
   const newestRun = (): string | null => {
@@ -109,7 +108,7 @@ export function createStartedRun(root: string): StartedRun {
       exitCode: child.exitCode,
       run: own === null ? null : basename(own),
       said: failure === null ? endOf(fd) : [failure],
-      // What passed had a run, whatever became of its folder.
+      // A process that passed had a run, even if its folder is gone.
       hasFailed: !isGoing && child.exitCode !== EXIT.pass && (own === null || !hasRun(own)),
     };
   };
@@ -118,7 +117,7 @@ export function createStartedRun(root: string): StartedRun {
     const isGoing = isAlive(folder);
     if (isGoing) others = folder;
     const record = readStarted(folder);
-    // Over before it was seen: told all the same where it stands over a run that goes on.
+    // A run that ended before it was seen is shown only if it hides a run in progress.
     if (record === null || (others !== folder && !isRunning())) return null;
     const command = words('quilt-swarm', ...wordsAgain(record));
     const hasFailed = !isGoing && !hasRun(folder);
@@ -164,7 +163,7 @@ export function createStartedRun(root: string): StartedRun {
       child.on('error', ({ message }) => {
         started.failure = message;
       });
-      // Perhaps nobody looked while it lived.
+      // The run may not have been polled while the process was running.
       child.on('exit', () => {
         if (last === started) findOwn();
       });

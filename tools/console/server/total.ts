@@ -1,5 +1,4 @@
-// The load as a whole, as Catapult's form has it, as a scenario has it (scenarios/total.ts) and as words of a command
-// line. Pure.
+// Converts the total load between the API request, the scenario (scenarios/total.ts) and command-line arguments.
 
 import { formatDuration, parseDuration } from '../../../node/base/duration.ts';
 import type { Total } from '../../../scenarios/total.ts';
@@ -15,7 +14,7 @@ export const totalWords = ({ endpoints, rate, forMs }: TotalRequest = {}): reado
   ...word('--for', forMs === undefined ? undefined : formatDuration(forMs)),
 ];
 
-/** What a command line says of it; undefined = nothing. */
+/** Parses the total load from command-line arguments. Returns undefined if they set none. */
 export function totalIn(words: readonly string[]): TotalRequest | undefined {
   const textAfter = (flag: string): string | undefined => {
     const at = words.findLastIndex((each) => each === flag || each.startsWith(`${flag}=`));

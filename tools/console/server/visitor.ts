@@ -1,8 +1,7 @@
-// Who asks, by what they carry: a browser its session's cookie, a script a token (Authorization: Bearer). And whether
-// the request may come from where it comes: Host must be this server's, so that no other site in the same browser
-// reaches it (DNS rebinding included), and what changes something needs the page's own Origin. A token needs none,
-// since no browser adds it to another site's request by itself; where one is sent, a cookie beside it counts for
-// nothing.
+// Authenticates requests by session cookie or bearer token, and checks their origin. The Host header must name this
+// server, which blocks DNS rebinding, and a modifying request needs the page's own Origin, which blocks cross-site
+// requests. A request with a token needs no Origin, because browsers never add tokens automatically; its cookie is
+// ignored.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
@@ -12,19 +11,16 @@ import type { Role, Sessions } from './sessions.ts';
 export const COOKIE = 'quilt_session';
 
 export interface Visitor {
-  /** Null = nobody that is known. */
+  /** Null if the request is not authenticated. */
   readonly role: Role | null;
   readonly by: 'cookie' | 'token';
-  /** What they showed; a secret. */
+  /** The presented cookie value or token. */
   readonly secret: string | undefined;
 }
 
 export interface Guards {
   readonly visitorOf: (headers: IncomingHttpHeaders) => Visitor;
-  /**
-   * Whether the request may come from where it comes. `isChange`: it changes something, or is answered with more than
-   * one answer.
-   */
+  /** Checks the Host and Origin headers. `isChange` is true for modifying requests and WebSocket upgrades. */
   readonly isOwn: (headers: IncomingHttpHeaders, isChange: boolean) => boolean;
   readonly reader: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
   readonly operator: (request: FastifyRequest, reply: FastifyReply) => Promise<void>;
@@ -42,13 +38,16 @@ export function createGuards(app: FastifyInstance, sessions: Sessions, hosts: re
   const needs = (wanted: Role) => async (request: FastifyRequest, reply: FastifyReply) => {
     const { role, by } = visitorOf(request.headers);
     if (role === null) {
-      const message = by === 'token' ? 'this token is wrong, ended or too old' : 'log in with the link from the terminal';
-      const hint = by === 'token' ? 'quilt-swarm console --token prints another' : 'scripts send a token: Authorization: Bearer …';
+      const message = by === 'token' ? 'this token is invalid, revoked or expired' : 'log in with the link from the terminal';
+      const hint = by === 'token' ? 'create a new one with quilt-swarm console --token' : 'scripts send a token: Authorization: Bearer …';
       reply.header('www-authenticate', 'Bearer');
       refuse(reply, [{ code: 'QUILT_CONSOLE_LOGIN', message, hint }], 401);
     } else if (wanted === 'operator' && role !== 'operator') {
-      const message = by === 'token' ? 'this token only reads' : 'this link only reads';
-      const hint = by === 'token' ? 'quilt-swarm console --operator-token prints one that may' : 'the first link in the terminal may';
+      const message = by === 'token' ? 'this token is read-only' : 'this link is read-only';
+      const hint =
+        by === 'token'
+          ? 'create an operator token with quilt-swarm console --operator-token'
+          : 'use the operator link, the first one in the terminal';
       refuse(reply, [{ code: 'QUILT_CONSOLE_READS', message, hint }], 403);
     }
   };

@@ -1,5 +1,5 @@
-// The servers that take calls, put together and taken down: SIP and H.323 on one UDP network and one media hub, which is
-// why their callers hear each other. H.323 is loaded only where a port asks for it: its tables take time to build.
+// Starts and stops the SIP and H.323 servers. They share one UDP network and one media hub, so their callers hear each
+// other. H.323 is loaded only if a port is configured, because its tables are slow to build.
 
 import { lookup } from 'node:dns/promises';
 import type { UdpNetwork } from '../../../node/media/udp.ts';
@@ -17,11 +17,14 @@ export interface CallComponents {
 }
 
 export interface CallServer {
-  /** Ends all calls, and gives their callers drainMsMax to hear of it. */
+  /** Ends all calls, and waits up to drainMsMax for the callers to acknowledge. */
   stop(): Promise<void>;
 }
 
-/** Fills in `service.ports`; null when no calls are taken. Rejects with the system's error when a port cannot be had. */
+/**
+ * Starts the servers and fills in `service.ports`. Returns null if calls are disabled, and rejects with the system
+ * error if a port is unavailable.
+ */
 export async function startDialIn(service: Service): Promise<CallServer | null> {
   const { clock, options } = service;
   const hasH323 = options.h323Port !== null || options.gatekeeperPort !== null;

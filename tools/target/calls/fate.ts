@@ -1,9 +1,10 @@
-// What the settings and a lost store do to something new of SIP or H.323, before anybody looks at what it wants.
+// Decides whether a new SIP or H.323 request is served, ignored or rejected, based on the fault settings and on the
+// availability of the store.
 
 import type { CallStats } from '../counters.ts';
 import type { Service } from '../service.ts';
 
-/** `draw` in [0, 1). Counts what it injects. */
+/** `draw` is in [0, 1). Injected faults are counted. */
 export function fateOf({ settings, isStoreGone }: Service, { injected }: CallStats, draw: number): 'serve' | 'silent' | 'reject' {
   if (draw >= settings.sipSilentRate + settings.sipRejectRate) return isStoreGone ? 'reject' : 'serve';
   const fate = draw < settings.sipSilentRate ? 'silent' : 'reject';

@@ -1,13 +1,12 @@
-// The way out for all RTP: what the settings rtpLossRate, rtpDuplicateRate, rtpReorderRate and rtpDelayMs do to it. The
-// fate of the n-th packet sent is a pure function of the seed, n and the rates, as with requests. Without any of them a
-// packet goes straight to the socket.
+// Applies the settings rtpLossRate, rtpDuplicateRate, rtpReorderRate and rtpDelayMs to all outgoing RTP. The outcome
+// for the nth packet depends only on the seed, n and the rates. Without impairments, packets go directly to the socket.
 
 import { drawAt, STREAMS } from '../chance.ts';
 import type { Service } from '../service.ts';
 import type { MediaStream } from './media-stream.ts';
 
 export interface WayOut {
-  /** Sends RTP to the stream's remote address, or does to it what the settings say. `bytes` is read at once. */
+  /** Sends an RTP packet to the stream's remote address, subject to the impairments. The caller may reuse `bytes` after the call. */
   send(stream: MediaStream, bytes: Uint8Array): void;
   close(): void;
 }
@@ -18,7 +17,7 @@ interface Delayed {
   dueMs: number;
 }
 
-/** Packets on their way; more are dropped and counted as lost, as a full queue does. */
+/** Maximum number of delayed packets. Further packets are dropped and counted as lost, as in a full queue. */
 const DELAYED_MAX = 200_000;
 
 export function createWayOut(service: Service): WayOut {
@@ -38,7 +37,7 @@ export function createWayOut(service: Service): WayOut {
   function release(): void {
     isTimerSet = false;
     const nowMs = clock.nowMs();
-    // A millisecond early is nearer to due than the next turn of a timer.
+    // Sending up to a millisecond early is more accurate than waiting for the next timer.
     for (; head < delayed.length && delayed[head]!.dueMs <= nowMs + 1; head += 1) transmit(delayed[head]!.stream, delayed[head]!.bytes);
     if (head === delayed.length) delayed.length = head = 0;
     else if (head > 1000) {

@@ -1,6 +1,5 @@
-// Which of this machine's addresses a peer can reach it by, when it listens on all of them: Via, Contact and session
-// descriptions have to name one. The address in the peer's own network, else the first that is not loopback, else
-// loopback. With a set listening address there is nothing to choose.
+// Selects the local address to advertise in Via, Contact and SDP when the server listens on all interfaces. It prefers
+// an address in the peer's subnet, then the first non-loopback address, then loopback.
 
 import { BlockList, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
@@ -9,7 +8,7 @@ export interface LocalAddress {
   readonly address: string;
   readonly family: 'IPv4' | 'IPv6';
   readonly internal: boolean;
-  /** Address and prefix length; null where the system does not tell. */
+  /** Address and prefix length, or null if the system does not report it. */
   readonly cidr: string | null;
 }
 
@@ -27,7 +26,7 @@ export function localHostToward(peer: string, addresses: readonly LocalAddress[]
   return found?.address ?? (family === 'IPv6' ? '::1' : '127.0.0.1');
 }
 
-/** The listening address itself, or for an unspecified one a choice for each peer. */
+/** Returns a function that maps a peer to the local address. A specific listening address is always used as is. */
 export function createLocalHosts(listening: string): (peer: string) => string {
   if (listening !== '0.0.0.0' && listening !== '::') return () => listening;
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);

@@ -1,14 +1,14 @@
-// The bridge's media ports: pairs of an even port for RTP and the next for RTCP (RFC 3550, section 11). A stream gets a
-// pair of its own as real bridges do; when `portsMax` pairs are open, streams share them and are told apart by where
-// their packets come from. Pairs stay open and are used again, the longest idle first, so that late packets of an old
-// call meet nobody. What a packet means is media.ts's part.
+// Allocates the bridge's media ports in pairs: an even port for RTP and the next for RTCP (RFC 3550, section 11). Each
+// stream gets a dedicated pair until `portsMax` pairs are open; then streams share pairs and are distinguished by
+// source address. Pairs stay open and the longest idle one is reused first, so that late packets of an old call do not
+// reach a new one.
 
 import type { NetAddress, UdpNetwork, UdpSocket } from '../../../node/media/udp.ts';
 
 export interface PortPair<Stream> {
   readonly rtp: UdpSocket;
   readonly rtcp: UdpSocket;
-  /** By `index` of the address its packets come from. */
+  /** Keyed by the `index` of the source address. */
   readonly rtpStreams: Map<number, Stream>;
   readonly rtcpStreams: Map<number, Stream>;
 }
@@ -17,27 +17,27 @@ export interface MediaPortsInit<Stream> {
   readonly network: UdpNetwork;
   /** Local IP literal to listen on. */
   readonly host: string;
-  /** Pairs open at one time. */
+  /** Maximum number of open pairs. */
   readonly portsMax: number;
   readonly onPacket: (pair: PortPair<Stream>, isRtcpPort: boolean, bytes: Uint8Array, from: NetAddress) => void;
 }
 
-/** Where a stream's packets come from; RTCP null when it comes with the RTP. */
+/** The source addresses of a stream. `rtcp` is null if RTCP is multiplexed with RTP. */
 export interface RemotePair {
   readonly rtp: NetAddress;
   readonly rtcp: NetAddress | null;
 }
 
 export interface MediaPorts<Stream> {
-  /** A pair that can tell this stream from its others; null when every pair already has one from the same address. */
+  /** Allocates a pair for a stream. Returns null if every pair already has a stream from the same address. */
   take(stream: Stream, remote: RemotePair | null): Promise<PortPair<Stream> | null>;
-  /** Another remote address; false when the pair has a stream from there. */
+  /** Changes the remote address. Returns false if the pair already has a stream from that address. */
   move(pair: PortPair<Stream>, stream: Stream, from: RemotePair | null, to: RemotePair): boolean;
   release(pair: PortPair<Stream>, remote: RemotePair | null): void;
   close(): void;
 }
 
-/** The port next to a free one is free too, nearly always. */
+/** The neighbor of a free port is almost always free. */
 const ATTEMPTS = 20;
 const BUFFER_BYTES = 262_144;
 
@@ -92,7 +92,7 @@ function closePair<Stream>(pair: PortPair<Stream>): void {
 }
 
 export function createMediaPorts<Stream>(init: MediaPortsInit<Stream>): MediaPorts<Stream> {
-  /** Open pairs and how many streams each has; what was taken last stands last, so that sharing spreads the load. */
+  /** The stream count of each open pair, least recently allocated first, so that sharing spreads the load. */
   const users = new Map<PortPair<Stream>, number>();
   const idle = new Set<PortPair<Stream>>();
   const opening = new Set<Promise<PortPair<Stream>>>();
@@ -123,13 +123,14 @@ export function createMediaPorts<Stream>(init: MediaPortsInit<Stream>): MediaPor
         const [longestIdle] = idle;
         if (longestIdle !== undefined) return claim(longestIdle, stream, remote);
         if (users.size + opening.size < init.portsMax) return openAnother(stream, remote);
-        // Whose address is not known yet is safe only where nobody sends: H.323 calls hold pairs that they never use.
+        // A stream with an unknown address is safe only on a pair without senders. H.323 calls hold pairs that they
+        // never use.
         const unused = remote === null ? users.keys().find((pair) => pair.rtpStreams.size === 0) : undefined;
         const shared = unused ?? users.keys().find((pair) => isFree(pair, remote));
         if (shared !== undefined) return claim(shared, stream, remote);
         const [soon] = opening;
         if (soon === undefined) return null;
-        // Whoever asked for it hears of its failure; here it only means that there is nothing to share.
+        // The caller that opened the pair receives the error. Here it only means that the pair cannot be shared.
         await soon.catch(() => undefined);
       }
     },

@@ -1,5 +1,5 @@
-// One RTP session of a call as the media side knows it: where packets go, which formats both sides agreed on, in which
-// directions, and what was received. Plain state; media.ts acts on it, its call owns it.
+// The state of one RTP session of a call: remote address, negotiated formats and directions, and reception statistics.
+// The call owns it, and media.ts operates on it.
 
 import { bitsAt, STREAMS } from '../chance.ts';
 import type { CallStats } from '../counters.ts';
@@ -7,25 +7,25 @@ import type { PortPair, RemotePair } from './media-ports.ts';
 import { createReception, type Reception } from './reception.ts';
 
 export interface StreamFormat {
-  /** As in SDP, upper case: PCMU, OPUS, TELEPHONE-EVENT. */
+  /** The encoding name as in SDP, in upper case: PCMU, OPUS, TELEPHONE-EVENT. */
   readonly name: string;
   readonly clockRateHz: number;
 }
 
-/** What an offer and its answer settled for one m-line, or H.245 for the channels of one kind. */
+/** The negotiated parameters of one SDP m-line, or of the H.245 channels of one media kind. */
 export interface StreamPlan {
   readonly kind: 'audio' | 'video' | 'content';
-  /** By payload type, for both directions; the first is the one we would send with. */
+  /** Formats by payload type, for both directions. The first one is used for sending. */
   readonly formats: ReadonlyMap<number, StreamFormat>;
-  /** In their place for what we send, where each direction has its own (H.245). */
+  /** The outgoing formats, if each direction is negotiated separately (H.245). */
   readonly formatsOut?: ReadonlyMap<number, StreamFormat>;
-  /** Null until the caller tells it. `rtcpPort` null: multiplexed (RFC 5761). */
+  /** Null until the caller announces it. `rtcpPort` is null if RTCP is multiplexed (RFC 5761). */
   readonly remote: { readonly host: string; readonly port: number; readonly rtcpPort: number | null } | null;
   readonly sends: boolean;
   readonly receives: boolean;
 }
 
-/** Whose stream it is. */
+/** The call that owns a stream. */
 export interface StreamOwner {
   readonly meetingId: string;
   readonly stats: CallStats;
@@ -37,16 +37,16 @@ export interface MediaStream {
   plan: StreamPlan;
   pair: PortPair<MediaStream> | null;
   remote: RemotePair | null;
-  /** In its meeting: hears and is heard. Before that (PIN), it is received only. */
+  /** Whether the stream has joined its meeting. Until then, during PIN entry, its packets are only received. */
   isJoined: boolean;
-  /** A packet kept back to go out after the next one. */
+  /** A packet that is held back to be sent after the next one, for reordering. */
   held: Uint8Array | null;
   readonly reception: Reception;
-  /** RTP timestamp of the last telephone event: its packets share one (RFC 4733, 2.5.1.2). */
+  /** RTP timestamp of the last telephone event, which all packets of the event share (RFC 4733, 2.5.1.2). */
   eventTimestamp: number;
-  /** Our own source: tone and reports. */
+  /** The bridge's SSRC, for the tone and for reports. */
   readonly ssrc: number;
-  /** Our tone: its start, the next packet's number, packets sent. Null before the first. */
+  /** The tone's start time, next packet number and count of sent packets. Null before the first packet. */
   tone: { readonly sinceMs: number; next: number; sent: number } | null;
 }
 

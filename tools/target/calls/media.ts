@@ -1,7 +1,6 @@
-// The bridge's media: what happens to each packet that comes in. RTP is checked, counted, searched for digits, and then
-// echoed or forwarded; RTCP is answered with a report, so that the caller can measure its round trip. Only what comes
-// from the address that the caller named is a stream's; the rest is counted as a stranger's. Which calls
-// exist and what they agreed on is the signalling's part.
+// The bridge's media hub. Incoming RTP is validated, counted, scanned for DTMF digits, and then echoed or forwarded.
+// RTCP gets a report in response, so that the caller can measure the round-trip time. Packets from an address that no
+// caller announced are counted as `stranger`.
 
 import type { NetAddress, UdpNetwork } from '../../../node/media/udp.ts';
 import { tick } from '../counters.ts';
@@ -15,22 +14,20 @@ import { answerRtcp } from './rtcp-answer.ts';
 import { createTonePlayer } from './tone-player.ts';
 
 export interface Media {
-  /**
-   * A stream with a port; null when none can be had. Rejects with the system's error when a socket cannot be opened.
-   */
+  /** Opens a stream, or returns null if no port is available. Rejects with the system error if a socket cannot be opened. */
   open(plan: StreamPlan, owner: StreamOwner): Promise<MediaStream | null>;
-  /** After another offer and answer; false when the new address cannot be told from another stream's on this port. */
+  /** Applies a renegotiation. Returns false if another stream on the same port has the new address. */
   change(stream: MediaStream, plan: StreamPlan): boolean;
   join(stream: MediaStream): void;
   close(stream: MediaStream): void;
-  /** Closes the ports too. */
+  /** Also closes the ports. */
   stop(): void;
 }
 
 const DIGITS = '0123456789*#ABCD';
 const RTP_HEADER_BYTES = 12;
 
-/** Bytes of the header with its sources and its extension (RFC 3550, 5.1 and 5.3.1); 0 when the packet ends before. */
+/** Returns the header length including CSRCs and extension (RFC 3550, 5.1 and 5.3.1), or 0 if the packet is truncated. */
 function headerBytesOf(bytes: Uint8Array): number {
   if (bytes.length < RTP_HEADER_BYTES) return 0;
   const first = bytes[0]!;
@@ -42,10 +39,10 @@ function headerBytesOf(bytes: Uint8Array): number {
 const uint32At = (bytes: Uint8Array, at: number): number =>
   ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
 
-/** RFC 5761, section 4: these values of the second byte are RTCP packet types, not a mark and a payload type. */
+/** These values of the second byte are RTCP packet types, not a marker bit and payload type (RFC 5761, section 4). */
 const isRtcp = (bytes: Uint8Array): boolean => (bytes[1] ?? 0) >= 192 && (bytes[1] ?? 0) <= 223;
 
-/** RFC 4733, 2.3: one digit for each event, however many packets tell of it. */
+/** Returns one digit per event, however many packets carry it (RFC 4733, 2.3). */
 function readDigit(stream: MediaStream, bytes: Uint8Array, headerBytes: number): string | undefined {
   const timestamp = uint32At(bytes, 4);
   if (bytes.length < headerBytes + 4 || stream.eventTimestamp === timestamp) return undefined;
@@ -115,7 +112,7 @@ class Hub implements Media {
 
   #receive(pair: PortPair<MediaStream>, isRtcpPort: boolean, bytes: Uint8Array, from: NetAddress): void {
     const stream = (isRtcpPort ? pair.rtcpStreams : pair.rtpStreams).get(from.index);
-    // Ports have no protocol: all strangers stand with SIP.
+    // Ports are shared by SIP and H.323, so all unknown sources are counted under SIP.
     if (stream === undefined) tick(this.#service.counters.sip.rtp.rejected, 'stranger');
     else if (isRtcpPort || isRtcp(bytes)) this.#receiveRtcp(stream, isRtcpPort, bytes);
     else this.#receiveRtp(stream, bytes);

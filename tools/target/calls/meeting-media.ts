@@ -1,7 +1,6 @@
-// Who hears whom in a meeting: mixing by forwarding. The packets of up to three speakers of a kind go to all the others
-// as they are, source and all (an RTP translator, RFC 3550 section 7); only the payload type is the receiver's own. A
-// speaker keeps its place until it is silent for a while. So the cost of a meeting grows with three times its size, not
-// with its square.
+// Selects the active speakers of a meeting. The packets of up to three speakers per media kind are forwarded to all
+// other participants, with only the payload type rewritten (an RTP translator, RFC 3550, section 7). A speaker keeps
+// its slot until it falls silent, so the cost of a meeting is linear in its size.
 
 import { formatsOutOf, type MediaStream, type StreamPlan } from './media-stream.ts';
 
@@ -26,7 +25,7 @@ export function leaveMeeting(meeting: MeetingMedia, stream: MediaStream): void {
   meeting.speakers[kind] = meeting.speakers[kind].filter((speaker) => speaker.stream !== stream);
 }
 
-/** True when the stream has, or now gets, a place among the speakers. */
+/** Returns whether the stream holds or acquires a speaker slot. */
 export function isSpeaking(meeting: MeetingMedia, stream: MediaStream, nowMs: number): boolean {
   const speakers = meeting.speakers[stream.plan.kind];
   for (const speaker of speakers) {
@@ -45,7 +44,7 @@ export function isSpeaking(meeting: MeetingMedia, stream: MediaStream, nowMs: nu
   return true;
 }
 
-/** The receiver's payload type for a format of the sender, undefined when it has none such. */
+/** Returns the receiver's payload type for the sender's format, or undefined if the receiver did not negotiate it. */
 export function payloadTypeFor(receiver: MediaStream, sender: MediaStream, payloadType: number): number | undefined {
   const format = sender.plan.formats.get(payloadType);
   if (format === undefined) return undefined;

@@ -1,22 +1,22 @@
-// What a receiver knows of one RTP source and tells it in RTCP: sequence numbers seen and lost (RFC 3550, A.1 and A.3),
-// jitter (A.8), the last sender report. Short on purpose: it serves a test server's reports, and must not share a fault
-// with the generator's own statistics.
+// Reception statistics of one RTP source for RTCP reports: sequence numbers and loss (RFC 3550, A.1 and A.3), jitter
+// (A.8) and the last sender report. The code is deliberately independent of the load generator's, so that the two
+// cannot share a bug.
 
-/** RFC 3550, 6.4.1: all 32-bit units as they go out. */
+/** A report block, with values in wire units (RFC 3550, 6.4.1). */
 export interface ReportBlock {
   readonly ssrc: number;
   readonly fractionLost: number;
   readonly cumulativeLost: number;
   readonly highestSequence: number;
   readonly jitter: number;
-  /** Middle of the last sender report's NTP time, and 1/65,536 s since it came. */
+  /** LSR, the middle 32 bits of the last sender report's NTP time. The next field is DLSR, in units of 1/65,536 s. */
   readonly lastReport: number;
   readonly sinceLastReport: number;
 }
 
 export interface Reception {
   ssrc: number;
-  /** First sequence number, and the highest with its wrap-arounds in the upper bits. */
+  /** The first sequence number. `highest` is the extended highest sequence number. */
   base: number;
   highest: number;
   received: number;
@@ -29,7 +29,7 @@ export interface Reception {
   lastReportAtMs: number;
 }
 
-/** A larger jump is a source that started again (RFC 3550, A.1: MAX_DROPOUT). */
+/** A larger jump means that the source has restarted (RFC 3550, A.1: MAX_DROPOUT). */
 const JUMP_MAX = 3000;
 
 function start(reception: Reception, ssrc: number, sequence: number): void {
@@ -43,19 +43,19 @@ export function createReception(): Reception {
   return reception;
 }
 
-/** One packet; `arrivalTicks`: when it came, in units of its own timestamps. */
+/** Records a packet. `arrivalTicks` is its arrival time in RTP timestamp units. */
 export function recordPacket(reception: Reception, ssrc: number, sequence: number, timestamp: number, arrivalTicks: number): void {
   const ahead = ((sequence - reception.highest) << 16) >> 16;
   if (ssrc !== reception.ssrc || Math.abs(ahead) > JUMP_MAX) start(reception, ssrc, sequence);
   else if (ahead > 0) reception.highest += ahead;
   reception.received += 1;
-  // Both clocks are 32 bits wide: so is their difference.
+  // Both clocks are 32 bits wide, so the difference wraps too.
   const transit = (arrivalTicks - timestamp) | 0;
   if (!Number.isNaN(reception.transit)) reception.jitter += (Math.abs((transit - reception.transit) | 0) - reception.jitter) / 16;
   reception.transit = transit;
 }
 
-/** What a report says now. Null before the first packet. The fraction is that since the last call. */
+/** Returns a report block, or null before the first packet. The loss fraction covers the time since the last call. */
 export function takeReport(reception: Reception, nowMs: number): ReportBlock | null {
   if (reception.ssrc < 0) return null;
   const expected = reception.highest - reception.base + 1;

@@ -1,7 +1,6 @@
-// RTCP as far as the bridge needs it (RFC 3550, section 6): each compound of a caller gets one of ours back at once,
-// with a report on what came from it, so that the caller can measure its round trip from its sender report's time
-// (6.4.1, LSR and DLSR). While we play a tone it is a sender report. At once instead of at random moments (6.2): one
-// compound for one is never a flood, and it needs no timer.
+// Minimal RTCP for the bridge (RFC 3550, section 6). Each compound packet gets an immediate report in response, so that
+// the caller can measure the round-trip time (6.4.1, LSR and DLSR). It is a sender report while the tone plays.
+// Responding one for one needs no randomized timer (6.2) and cannot cause a flood.
 
 import type { MediaStream } from './media-stream.ts';
 import { type ReportBlock, takeReport } from './reception.ts';
@@ -14,12 +13,12 @@ const NOTHING = new Uint8Array(0);
 const TONE_BYTES = 160;
 
 interface Compound {
-  /** The sender report's NTP time, middle 32 bits; null without one. */
+  /** The middle 32 bits of the sender report's NTP time, or null if there is no sender report. */
   readonly reportTime: number | null;
   readonly hasBye: boolean;
 }
 
-/** Checks as RFC 3550, A.2, does: version, a report first, lengths that add up. Null when it is no compound. */
+/** Validates a compound packet as in RFC 3550, A.2: version, a leading report, and consistent lengths. Returns null if it is invalid. */
 export function readCompound(bytes: Uint8Array): Compound | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let reportTime: number | null = null;
@@ -49,7 +48,7 @@ function writeBlock(view: DataView, at: number, block: ReportBlock): void {
   view.setUint32(at + 20, block.sinceLastReport);
 }
 
-/** A report and the CNAME that every compound has to have (6.1). */
+/** Writes a report and the CNAME that every compound packet must have (6.1). */
 function writeCompound(stream: MediaStream, block: ReportBlock | null, nowMs: number): Uint8Array {
   const { ssrc, tone } = stream;
   const isSender = tone !== null && tone.sent > 0;
@@ -63,7 +62,7 @@ function writeCompound(stream: MediaStream, block: ReportBlock | null, nowMs: nu
   view.setUint16(2, reportBytes / 4 - 1);
   view.setUint32(4, ssrc);
   if (isSender) {
-    // 6.4.1 allows a time that counts from anywhere.
+    // Section 6.4.1 allows an arbitrary epoch.
     view.setUint32(8, Math.floor(nowMs / 1000));
     view.setUint32(12, Math.floor((nowMs % 1000) * 4_294_967.296));
     view.setUint32(16, Math.floor((nowMs - tone.sinceMs) * 8) >>> 0);
@@ -81,7 +80,7 @@ function writeCompound(stream: MediaStream, block: ReportBlock | null, nowMs: nu
   return bytes;
 }
 
-/** What to send back; empty after a BYE, null for what is no RTCP. */
+/** Returns the response: empty after a BYE, and null for invalid RTCP. */
 export function answerRtcp(stream: MediaStream, bytes: Uint8Array, nowMs: number): Uint8Array | null {
   const compound = readCompound(bytes);
   if (compound === null) return null;

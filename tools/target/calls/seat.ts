@@ -1,6 +1,6 @@
-// How a caller becomes a participant of a meeting, by SIP or H.323: at once, or with the passcode keyed in and ended by
-// # (sipPin). A wrong one, none in time, a full meeting, its end or the participant's removal end the call. How digits
-// travel and how a call is ended is the protocol's part.
+// Admits a SIP or H.323 caller to a meeting, immediately or after a passcode that ends with # (sipPin). The call ends
+// on a wrong or missing passcode, a full meeting, the end of the meeting, or the removal of the participant. The
+// protocols handle digit transport and hang-up.
 
 import { begin, type CallStats } from '../counters.ts';
 import { addParticipant, type Meeting } from '../meetings.ts';
@@ -9,16 +9,16 @@ import { dismissParticipant, type Service } from '../service.ts';
 export type Dismissal = 'meeting' | 'participant' | 'dropped' | 'wrong-pin' | 'no-pin' | 'full';
 
 export interface Caller {
-  /** Of its protocol. */
+  /** The statistics of the caller's protocol. */
   readonly stats: CallStats;
-  /** The call is answered and its caller a participant: media of the meeting from now on. */
+  /** Connects the caller to the meeting's media, once the call is answered and the caller is admitted. */
   join(): void;
   hangUp(why: Dismissal): void;
 }
 
 const PIN_DIGITS_MAX = 32;
 const NAME_CHARACTERS_MAX = 200;
-/** Whom a first caller can ring who has made no meeting: it is there from the first call on. */
+/** A meeting that is created on the first call, so that callers can dial in without creating one. */
 export const OPEN_MEETING = 'echo';
 
 export function dialledMeeting({ meetings: { byId }, counters }: Service, id: string): Meeting | undefined {
@@ -29,14 +29,14 @@ export function dialledMeeting({ meetings: { byId }, counters }: Service, id: st
   return byId.get(id);
 }
 
-/** A caller's place in a meeting, from ringing until `leave`. */
+/** A caller's membership in a meeting, from ringing until `leave`. */
 export class Seat {
   readonly #service: Service;
   readonly #meeting: Meeting;
   readonly #name: string;
   readonly #caller: Caller;
   #participantId: string | null = null;
-  /** Digits so far; null when no PIN is asked for, or no more. */
+  /** The digits entered so far, or null if no PIN is being collected. */
   #pin: string | null = null;
   #cancelPin: (() => void) | undefined;
   #cancelDrop: (() => void) | undefined;
@@ -54,7 +54,7 @@ export class Seat {
     return this.#participantId;
   }
 
-  /** Before it rings: who needs no PIN is a participant from here on. False when there is no room. */
+  /** Called before ringing. Admits the caller if no PIN is required, and returns false if the meeting is full. */
   maybeReserve(): boolean {
     return this.#service.settings.sipPin === 'required' || this.#enter(this.#meeting.passcode) === null;
   }
@@ -96,7 +96,7 @@ export class Seat {
     byMeeting.get(this.#meeting)?.delete(this.#caller);
     if (participantId === null) return;
     byParticipant.delete(participantId);
-    // The meeting may be gone already, and its participants with it.
+    // The meeting and its participants may already be gone.
     dismissParticipant(this.#service, this.#meeting.id, participantId);
   }
 
@@ -109,7 +109,7 @@ export class Seat {
     });
   }
 
-  /** Takes the caller in; the reason when that cannot be. */
+  /** Admits the caller, or returns the reason for the rejection. */
   #enter(passcode: string): Dismissal | null {
     const { meetings, options, counters, callers } = this.#service;
     const added = addParticipant(meetings, options, this.#meeting.id, this.#name, passcode);

@@ -1,5 +1,5 @@
-// Plays the tone to every joined caller while sipMedia is 'tone': one timer for all, and each stream's packets counted
-// from the moment it joined, so that a late timer makes up for what it missed and nothing drifts.
+// Plays the tone to every joined caller while sipMedia is 'tone'. One timer serves all streams. Packets are scheduled
+// from each stream's start time, so a late timer catches up without drift.
 
 import type { Service } from '../service.ts';
 import type { WayOut } from './impairment.ts';
@@ -13,7 +13,7 @@ export interface TonePlayer {
 }
 
 const PACKET_MS = 20;
-/** After a longer pause of this process the tone goes on from now: a burst of old packets helps nobody. */
+/** Maximum number of packets to catch up. After a longer pause, older packets are skipped. */
 const BURST_MAX = 5;
 
 export function createTonePlayer(service: Service, wayOut: WayOut): TonePlayer {
