@@ -1,5 +1,5 @@
-// `npm run sim:swarm`: plays one large swarm in the simulator with the cost model (sim/swarm-run.ts), and prints what
-// happened. The defaults are the case of the benchmark swarm-1000. Exit 0 means that no promise was broken.
+// `npm run sim:swarm`: simulates one large swarm with the cost model (sim/swarm-run.ts) and prints the results. The
+// defaults match the benchmark swarm-1000. Exit code 0 means that no invariant was violated.
 
 import { parseArgs } from 'node:util';
 import { EXIT } from '../node/base/errors.ts';
@@ -31,7 +31,7 @@ function oneOf<T extends string>(flag: string, value: string, choices: readonly 
   return choice;
 }
 
-/** The case that the arguments ask for, or what is wrong with them. */
+/** Returns the case that the arguments describe, or an error message. */
 function readArguments(args: string[]): SwarmCase | string {
   try {
     const { values } = parseArgs({ args, options: OPTIONS });

@@ -1,8 +1,8 @@
-// Offer and answer (RFC 3264) for audio and video over RTP: how we answer, and what an exchange agreed on. Each m-line
-// is answered in its place; a line that cannot be had gets port 0 and a reason. An answer names one codec (and
-// telephone-event) under the offerer's payload types, so both directions carry the same numbers; an answer that names
-// several or renumbers is understood. Security is never negotiated away: a line of ours with a key is SAVP or nothing,
-// unless `isSrtpOptional`. Addresses are opaque here. What we offer is sdp-offer.ts.
+// SDP offer/answer (RFC 3264) for audio and video over RTP: builds answers and derives the negotiated parameters. Each
+// m-line is answered in position, and an unacceptable one gets port 0 and a reason. Our answers select one codec (plus
+// telephone-event) with the offerer's payload types, but answers that list several codecs or renumber them are
+// understood. Security is never downgraded: a local line with a key requires SAVP unless `isSrtpOptional` is set.
+// Offers are built in sdp-offer.ts.
 
 import type { Direction, DtmfFormat, MediaDescription, SdpCodec, SdpCrypto, SessionDescription } from './sdp.ts';
 import {
@@ -34,33 +34,33 @@ export interface AcceptedMedia {
   readonly kind: 'audio' | 'video';
   /** Position of the m-line. */
   readonly index: number;
-  /** Which of LocalSession.media it is. */
+  /** Index into LocalSession.media. */
   readonly localIndex: number;
-  /** Ours: may we send, may we expect to receive. */
+  /** The local direction: whether this side may send, and may expect to receive. */
   readonly direction: Direction;
   readonly codec: SdpCodec;
   readonly sendPayloadType: number;
-  /** Of every agreed codec with the clock rate of `codec`. */
+  /** Payload types of all negotiated codecs that have the clock rate of `codec`. */
   readonly receivePayloadTypes: readonly number[];
-  /** What we send digits with, and what they come in with; null: not agreed. */
+  /** Payload types for sending and receiving DTMF, or null if not negotiated. */
   readonly dtmfPayloadType: number | null;
   readonly dtmfReceivePayloadType: number | null;
   /**
-   * `host` '0.0.0.0' while held the old way (then `direction` does not send). `rtcpPort` null: multiplexed; RTCP goes
-   * to `host` even where a=rtcp names another: load follows one address.
+   * `host` is '0.0.0.0' during a legacy hold, in which case `direction` does not send. `rtcpPort` is null if RTCP is
+   * multiplexed. RTCP goes to `host` even if a=rtcp names another, so that load goes to one address.
    */
   readonly remote: { readonly host: string; readonly port: number; readonly rtcpPort: number | null; readonly ssrc: number | null };
   readonly isMuxed: boolean;
   readonly srtp: { readonly send: SrtpKey; readonly receive: SrtpKey } | null;
-  /** What the peer asks for. */
+  /** The packet time that the peer requested. */
   readonly ptimeMs: number | null;
 }
 
 export type AgreedMedia = RejectedMedia | AcceptedMedia;
 
 /**
- * Why a whole exchange fails: for an offer the reason of its first line (answer 488), for an answer also that it does
- * not fit the offer.
+ * Why a whole exchange fails. For an offer, it is the reason of its first line (respond with 488). An answer can also
+ * fail to match the offer.
  */
 export type SdpRefusal = RejectReason | 'media-count' | 'media-kind';
 
@@ -74,7 +74,7 @@ export type ApplyResult =
 
 const SUITE = 'AES_CM_128_HMAC_SHA1_80';
 const SUITE_KEY_BYTES = 30;
-/** Profiles we speak; the F of feedback (RFC 4585) only says that more RTCP is allowed. */
+/** Supported profiles. AVPF (RFC 4585) only permits more RTCP. */
 const PROTOCOLS: ReadonlyMap<string, { readonly isSecure: boolean }> = new Map([
   ['RTP/AVP', { isSecure: false }],
   ['RTP/AVPF', { isSecure: false }],
@@ -82,19 +82,18 @@ const PROTOCOLS: ReadonlyMap<string, { readonly isSecure: boolean }> = new Map([
   ['RTP/SAVPF', { isSecure: true }],
 ]);
 
-/** c=0.0.0.0 is hold as RFC 2543 had it: nothing may be sent there (RFC 3264, 8.4). */
+/** c=0.0.0.0 is the legacy hold of RFC 2543. Nothing may be sent to it (RFC 3264, 8.4). */
 const isHeldTheOldWay = (media: MediaDescription): boolean => media.host === '0.0.0.0' || media.host === '::';
 
-/** What we do, from what we want and what the other side says that it does. */
+/** Derives the local direction from the desired one and the peer's m-line. */
 function ourDirection(wanted: Direction, other: MediaDescription): Direction {
   const maySend = receives(other.direction) && !isHeldTheOldWay(other);
   return directionFrom(sends(wanted) && maySend, receives(wanted) && sends(other.direction));
 }
 
 /**
- * Answers an offer. Of its lines of one kind the first that fits gets our medium of that kind. Refused only when lines
- * were offered and none can be had. `previous`: the description that we sent last in this session, when the offer is a
- * re-offer.
+ * Answers an offer. The first acceptable m-line of each kind gets the local medium of that kind. Fails only if lines
+ * were offered and none is acceptable. For a re-offer, `previous` is the last description that this side sent.
  */
 export function answerOffer(offer: SessionDescription, local: LocalSession, previous?: SessionDescription): AnswerResult {
   const lines: MediaDescription[] = [];
@@ -116,7 +115,7 @@ export function answerOffer(offer: SessionDescription, local: LocalSession, prev
   return refusal === null ? { ok: true, answer: describe(local, lines, previous), agreed } : { ok: false, refusal };
 }
 
-/** Null when something is accepted or nothing was wanted. */
+/** Returns null if any line was accepted or none was requested. */
 function refusalOf(agreed: readonly AgreedMedia[]): RejectReason | null {
   if (agreed.some(({ isRejected }) => !isRejected)) return null;
   for (const media of agreed) if (media.isRejected && media.reason !== 'unused') return media.reason;
@@ -126,7 +125,7 @@ function refusalOf(agreed: readonly AgreedMedia[]): RejectReason | null {
 interface Match {
   readonly localIndex: number;
   readonly media: LocalMedia;
-  /** As the other side wrote it. */
+  /** As the peer wrote it. */
   readonly codec: SdpCodec;
   readonly sdes: SdpCrypto | null;
 }
@@ -143,14 +142,11 @@ function match(offered: MediaDescription, local: LocalSession, free: ReadonlySet
   return codec === undefined ? 'codec' : { localIndex, media, codec, sdes };
 }
 
-/** A key identifier would stand in every packet and session parameters change the packets: both are not spoken here. */
+/** MKIs and session parameters change the packet format, and are not supported. */
 const isUsable = ({ suite, keyAndSalt, mki, sessionParameters }: SdpCrypto): boolean =>
   suite === SUITE && keyAndSalt.length === SUITE_KEY_BYTES && mki === null && sessionParameters === null;
 
-/**
- * H.264 differs by packetization-mode too (RFC 6184, 8.2.2); profile and level do not matter for frames that nobody
- * decodes.
- */
+/** H.264 must also match in packetization-mode (RFC 6184, 8.2.2). Profile and level are ignored, because the frames are never decoded. */
 function isSameCodec(a: SdpCodec, b: SdpCodec): boolean {
   if (a.clockRateHz !== b.clockRateHz || (a.channels ?? 1) !== (b.channels ?? 1)) return false;
   const name = a.name.toUpperCase();
@@ -179,13 +175,11 @@ function answerLine(offered: MediaDescription, { media, codec, sdes }: Match, ho
   };
 }
 
-/**
- * Events share the clock of the audio (RFC 4733, 2.1); where only the usual 8,000 is offered, that is better than none.
- */
+/** Events use the audio's clock rate (RFC 4733, 2.1). If only the usual 8,000 Hz is offered, that is used as a fallback. */
 const dtmfFor = (codec: SdpCodec, dtmf: readonly DtmfFormat[]): DtmfFormat | undefined =>
   dtmf.find(({ clockRateHz }) => clockRateHz === codec.clockRateHz) ?? dtmf.find(({ clockRateHz }) => clockRateHz === 8000);
 
-/** `ours` and `theirs` after negotiation: the line we sent and the line that came. */
+/** `ours` is the m-line that was sent, and `theirs` the one that was received. */
 function accepted(
   index: number,
   { localIndex, media, codec, sdes }: Match,
@@ -217,8 +211,8 @@ function accepted(
 }
 
 /**
- * What an answer to our `offer` agreed on. `local` is what the offer was made of. The first codec of the answer is the
- * one we send; codecs that we did not offer are passed over. Refused when the lines do not fit the offer or none is
+ * Returns the media negotiated by an answer to our `offer`, which was built from `local`. The answer's first codec is
+ * used for sending, and codecs that were not offered are ignored. Fails if the lines do not match the offer or none is
  * accepted.
  */
 export function applyAnswer(offer: SessionDescription, answer: SessionDescription, local: LocalSession): ApplyResult {

@@ -1,29 +1,28 @@
-// What we offer: LocalSession says what a participant has for each m-line, and becomes a session description - an
-// offer, a re-offer (hold, resume, another address), or the frame of an answer. Re-offers keep places, payload types
-// and keys as RFC 3264, section 8 asks; the version of o= counts up only when something changed. Reading answers and
-// answering offers is sdp-negotiate.ts.
+// Builds session descriptions from a LocalSession: an offer, a re-offer (hold, resume, new address), or the skeleton of
+// an answer. Re-offers preserve m-line order, payload types and keys (RFC 3264, section 8), and the o= version
+// increases only if something changed. sdp-negotiate.ts answers offers and applies answers.
 
 import type { Direction, DtmfFormat, MediaDescription, SdpCodec, SdpCrypto, SessionDescription } from './sdp.ts';
 import { writeSdp } from './sdp.ts';
 import type { SrtpKey } from './srtp.ts';
 
-/** What we have for one m-line. */
+/** The local capabilities for one m-line. */
 export interface LocalMedia {
   readonly kind: 'audio' | 'video';
-  /** By preference, with the payload types to offer them under. */
+  /** In order of preference, with the payload types to offer. */
   readonly codecs: readonly SdpCodec[];
   readonly port: number;
-  /** Null: the port after `port`, or `port` itself where multiplexed. */
+  /** Null means `port` + 1, or `port` itself if multiplexed. */
   readonly rtcpPort: number | null;
-  /** Offered, and accepted where offered (RFC 5761). */
+  /** Whether to offer and accept rtcp-mux (RFC 5761). */
   readonly isMuxed: boolean;
   readonly direction: Direction;
-  /** Told in a=ssrc, with the CNAME that RTCP will carry; null: not told. */
+  /** Signaled in a=ssrc, with the CNAME that RTCP will carry. Null omits the attribute. */
   readonly ssrc: number | null;
   readonly cname?: string | null;
-  /** The key we send with; null: no SRTP. */
+  /** The sending key, or null for plain RTP. */
   readonly srtp: SrtpKey | null;
-  /** With a key: plain RTP is accepted too where the peer offers that. */
+  /** Whether to accept plain RTP from a peer even though a key is set. */
   readonly isSrtpOptional?: boolean;
   /** Offer and accept telephone-event at the clock rates of the codecs. */
   readonly dtmf: boolean;
@@ -31,13 +30,13 @@ export interface LocalMedia {
 }
 
 export interface LocalSession {
-  /** Absent: '-'. */
+  /** Defaults to '-'. */
   readonly originUser?: string;
   /** Decimal digits, random for each session. */
   readonly sessionId: string;
-  /** Local address that media is wanted at. */
+  /** The local address for receiving media. */
   readonly host: string;
-  /** At most one of each kind: which m-line is which stays clear through all re-offers. */
+  /** At most one of each kind, so that m-lines stay identifiable across re-offers. */
   readonly media: readonly LocalMedia[];
 }
 
@@ -50,18 +49,18 @@ export function directionFrom(isSending: boolean, isReceiving: boolean): Directi
 }
 
 /**
- * The session with every line held: we stop listening, the other side hears on (music). The re-offer is
- * `makeOffer(held(local), ours)`.
+ * Returns the session with every line on hold: this side stops receiving but keeps sending, as with music on hold. The
+ * re-offer is `makeOffer(onHold(local), ours)`.
  */
 export function held(local: LocalSession): LocalSession {
   return { ...local, media: local.media.map((media) => ({ ...media, direction: directionFrom(sends(media.direction), false) })) };
 }
 
 /**
- * An offer for all of `local.media`. `previous`: the description that we sent last in this session (offer or answer):
- * the re-offer has its lines and no others, with their formats and keys (RFC 3264, 8); lines it rejected stay rejected;
- * address, port and direction are those of `local`, and the version counts up if anything changes. So hold is
- * `makeOffer(held(local), previous)` and resume `makeOffer(local, previous)`.
+ * Builds an offer for all of `local.media`. For a re-offer, `previous` is the last description that this side sent
+ * (offer or answer). The re-offer has exactly its lines, formats and keys (RFC 3264, 8), and rejected lines stay
+ * rejected. Address, port and direction come from `local`, and the version increases if anything changes. Hold is
+ * `makeOffer(onHold(local), previous)`, and resume is `makeOffer(local, previous)`.
  */
 export function makeOffer(local: LocalSession, previous?: SessionDescription): SessionDescription {
   const { host, media: wanted } = local;
@@ -81,10 +80,7 @@ export function makeOffer(local: LocalSession, previous?: SessionDescription): S
   return describe(local, lines, previous);
 }
 
-/**
- * A description of ours with these lines; as `previous` with the next version when it is to replace that one and
- * differs.
- */
+/** Builds a local description from these lines. If it replaces `previous` and differs from it, it gets the next version. */
 export function describe(local: LocalSession, media: MediaDescription[], previous?: SessionDescription): SessionDescription {
   const { originUser = '-', sessionId, host } = local;
   const description = { originUser, sessionId, sessionVersion: '1', host, media };
@@ -94,7 +90,7 @@ export function describe(local: LocalSession, media: MediaDescription[], previou
   return { ...same, sessionVersion: String(BigInt(previous.sessionVersion) + 1n) };
 }
 
-/** The m-line that says all we have. */
+/** Returns the m-line that offers all local capabilities. */
 export function offerLine(media: LocalMedia, host: string): MediaDescription {
   const { kind, codecs, port, isMuxed, direction, ssrc, cname = null, srtp, ptimeMs = null } = media;
   const dtmf = media.dtmf ? dtmfFormats(codecs) : [];
@@ -123,7 +119,7 @@ const rtcpOf = ({ port, rtcpPort }: LocalMedia): MediaDescription['rtcp'] =>
 export const formatsOf = (codecs: readonly SdpCodec[], dtmf: readonly DtmfFormat[]): string =>
   [...codecs, ...dtmf].map(({ payloadType }) => payloadType).join(' ');
 
-/** 101 for the lowest clock rate, as everybody has it; then whatever is free. */
+/** Uses the conventional payload type 101 for the lowest clock rate, and the next free ones for the others. */
 function dtmfFormats(codecs: readonly SdpCodec[]): DtmfFormat[] {
   const taken = new Set(codecs.map(({ payloadType }) => payloadType));
   let payloadType = 100;
@@ -144,7 +140,7 @@ export const cryptoLine = ({ suite, keyAndSalt }: SrtpKey, tag: number): SdpCryp
   sessionParameters: null,
 });
 
-/** A line in its place with port 0: formats repeated, nothing else (RFC 3264, 6). */
+/** Returns a rejected m-line: port 0, with only the formats repeated (RFC 3264, 6). */
 export const rejectedLine = ({ kind, protocol, formats, mid }: MediaDescription): MediaDescription => ({
   kind,
   port: 0,

@@ -1,6 +1,6 @@
-// Session descriptions as WebRTC has them (RFC 8829): one bundled transport, and m-lines with feedback, header extensions,
-// repair streams and simulcast. Lines are split and formats read as in sdp.ts; addresses and ports mean nothing here.
-// Hostile text ends as a failure, never as an exception. Who agrees on what is webrtc/negotiation.ts.
+// Parses and serializes WebRTC session descriptions (RFC 8829): one bundled transport, and m-lines with feedback,
+// header extensions, retransmission streams and simulcast. Lines and formats are parsed as in sdp.ts, but addresses and
+// ports are ignored. Malformed input returns a failure and never throws. Negotiation is in webrtc/negotiation.ts.
 
 import { type MediaDescription as SplitMedia, parse as splitLines } from 'sdp-transform';
 import { EXTENSIONS, type ExtensionIds, type ExtensionName, NO_EXTENSIONS } from './rtp-extensions.ts';
@@ -18,12 +18,12 @@ export interface RtcSource {
   readonly repairSsrc: number | null;
 }
 
-/** An m-line, as its writer sees it. */
+/** An m-line, from its author's point of view. */
 export interface RtcSection {
   readonly kind: string;
   readonly mid: string;
   readonly protocol: string;
-  /** Written where there are no codecs: of data channels, and of a rejected line. */
+  /** The format list of a line without codecs: data channels, or a rejected line. */
   readonly formats: string;
   readonly isRejected: boolean;
   readonly sends: boolean;
@@ -31,9 +31,9 @@ export interface RtcSection {
   readonly codecs: readonly RtcCodec[];
   readonly extensions: ExtensionIds;
   readonly source: RtcSource | null;
-  /** Of a=msid, else the CNAME. */
+  /** From a=msid, or else the CNAME. */
   readonly stream: string | null;
-  /** `paused`: those of the RIDs that are agreed on, but not to be sent for now (RFC 8853, 5.1). */
+  /** `paused` lists the RIDs that are negotiated but must not be sent yet (RFC 8853, 5.1). */
   readonly simulcast: { readonly direction: 'send' | 'recv'; readonly rids: readonly string[]; readonly paused?: readonly string[] } | null;
   /** b=TIAS or b=AS. */
   readonly rateBpsMax: number | null;
@@ -46,7 +46,7 @@ export interface RtcTransport {
   readonly fingerprints: readonly { readonly algorithm: string; readonly value: string }[];
   readonly setup: 'actpass' | 'active' | 'passive';
   readonly isLite: boolean;
-  /** Of a description that was read. False: it has no application line, or has rejected ours; SCTP is not tried then. */
+  /** Set on parsed descriptions. False if there is no accepted application line, in which case SCTP is not started. */
   readonly hasChannels?: boolean;
 }
 
@@ -55,7 +55,7 @@ export interface RtcDescription {
   /** Without `a=`. */
   readonly candidates: readonly string[];
   readonly hasAllCandidates: boolean;
-  /** Feedback need not follow a report (RFC 5506). */
+  /** Whether reduced-size RTCP is allowed (RFC 5506). */
   readonly hasReducedRtcp: boolean;
   readonly sections: readonly RtcSection[];
 }
@@ -65,15 +65,15 @@ export interface RtcRefusal {
   readonly detail: string;
 }
 
-/** A subscriber to 128 people. */
+/** Enough for a subscriber to 128 participants. */
 export const SECTIONS_MAX = 257;
 const CHARACTERS_MAX = 1_048_576;
-/** With their length, these bound what the library's patterns may cost. */
+/** These limits bound the cost of the library's regular expressions. */
 const LINES_MAX = 20_000;
 const LINE_CHARACTERS_MAX = 1_000;
 const CANDIDATES_MAX = 100;
 const FINGERPRINTS_MAX = 8;
-/** The library tries sixty patterns on a line, so it gets only those that are read. */
+/** The library tries sixty patterns per line, so it is given only the lines that are needed. */
 const READ =
   /^(?:[mb]=|a=(?:rtpmap|fmtp|rtcp-fb|rtcp-rsize|extmap:|setup|mid|msid:|send|recv|inactive|ice-|ssrc|rid|simulcast|bundle-only))/;
 const NAMES = new Map(Object.entries(EXTENSIONS).map(([name, uri]) => [uri as string, name as ExtensionName]));
@@ -90,7 +90,7 @@ export function readRtcDescription(text: string): RtcDescription | RtcRefusal {
     return { cause: 'sdp-garbage', detail: 'no m-line, or one that is not "media port protocol formats"' };
   const used = media.filter((each) => !isRejected(each));
   const first = used.find(({ iceUfrag }) => iceUfrag !== undefined) ?? used[0];
-  if (first === undefined) return { cause: 'sdp-refused', detail: 'every m-line is rejected: does the server take these codecs?' };
+  if (first === undefined) return { cause: 'sdp-refused', detail: 'every m-line is rejected: does the server support these codecs?' };
   const ufrag = String(first.iceUfrag ?? session.iceUfrag ?? '');
   const password = String(first.icePwd ?? session.icePwd ?? '');
   if (ufrag === '' || password === '') return { cause: 'sdp-no-ice', detail: 'no a=ice-ufrag and a=ice-pwd: this is not WebRTC' };
@@ -99,10 +99,10 @@ export function readRtcDescription(text: string): RtcDescription | RtcRefusal {
     const [, algorithm, value] = /:(\S+) +(\S+)/.exec(line) ?? [];
     return algorithm === undefined || value === undefined ? [] : [{ algorithm: algorithm.toLowerCase(), value }];
   });
-  if (fingerprints.length === 0) return { cause: 'sdp-no-fingerprint', detail: 'no a=fingerprint: nobody could tell who the peer is' };
+  if (fingerprints.length === 0) return { cause: 'sdp-no-fingerprint', detail: 'no a=fingerprint: the peer cannot be authenticated' };
   if (used.length > 1 && distinct('a=group:BUNDLE', 1).length === 0)
     return { cause: 'sdp-no-bundle', detail: 'no a=group:BUNDLE: all media must share one transport' };
-  // Without a word a side is active (RFC 4145, 4).
+  // The default role is active (RFC 4145, 4).
   const setup = (['actpass', 'passive'] as const).find((each) => each === (first.setup ?? session.setup)) ?? 'active';
   return {
     transport: {
@@ -174,7 +174,7 @@ function readSource({ ssrcs, ssrcGroups }: SplitMedia): RtcSource | null {
   return ssrc === null ? null : { ssrc, repairSsrc: integer(second, 0xffff_ffff) };
 }
 
-/** Every m-line names the transport, as browsers write it; the first has the candidates. */
+/** Repeats the transport on every m-line, as browsers do. The first one carries the candidates. */
 export function writeRtcDescription(description: RtcDescription, sessionId: number, version: number): string {
   const { transport, candidates, sections } = description;
   const used = sections.filter((section) => !section.isRejected);

@@ -1,8 +1,8 @@
-// What a session description (SDP, RFC 8866) is to this program, how it is read and how it is written. Only what
-// offer/answer for RTP needs is kept; lines of other kinds are skipped when reading. sdp-transform splits the lines;
-// what it lets through (ports beyond 65,535, multicast, m-lines it cannot read) is judged here, and hostile text ends
-// as a failure, never as an exception. It doesn't write: its writer takes twice as long as concatenation, and every
-// call writes two of these. Who agrees with whom on what is sdp-negotiate.ts.
+// Types, parser and serializer for session descriptions (SDP, RFC 8866), limited to what RTP offer/answer needs; other
+// lines are skipped. sdp-transform splits the lines, and this module validates what it lets through (ports above
+// 65,535, multicast, unreadable m-lines), so malformed input returns a failure and never throws. Serialization uses
+// string concatenation, which is twice as fast as the library's writer and runs twice per call. Negotiation is in
+// sdp-negotiate.ts.
 
 import { type MediaDescription as SplitMedia, parse as splitLines } from 'sdp-transform';
 
@@ -10,10 +10,10 @@ export type Direction = 'sendrecv' | 'sendonly' | 'recvonly' | 'inactive';
 
 export interface SdpCodec {
   readonly payloadType: number;
-  /** As written; compared without regard to case. */
+  /** As written. Compared case-insensitively. */
   readonly name: string;
   readonly clockRateHz: number;
-  /** Absent: 1. */
+  /** Defaults to 1. */
   readonly channels?: number;
   /** Format parameters (a=fmtp) as written. */
   readonly fmtp?: string;
@@ -31,31 +31,31 @@ export interface SdpCrypto {
   readonly suite: string;
   /** Master key and salt. */
   readonly keyAndSalt: Uint8Array;
-  /** Packets that the key may protect; null when not told. */
+  /** Key lifetime in packets, or null if unspecified. */
   readonly lifetimePackets: number | null;
-  /** Master key identifier that every packet would carry; null when there is none. */
+  /** The master key identifier that every packet would carry, or null. */
   readonly mki: { readonly value: number; readonly bytes: number } | null;
-  /** Parameters such as UNENCRYPTED_SRTP, which change what packets look like. */
+  /** Parameters such as UNENCRYPTED_SRTP, which change the packet format. */
   readonly sessionParameters: string | null;
 }
 
 export interface MediaDescription {
-  /** 'audio', 'video', or what else the m-line says: kept so that it can be rejected in its place. */
+  /** 'audio', 'video', or any other media type, which is kept so that it can be rejected in position. */
   readonly kind: string;
-  /** 0: rejected, or no longer used. */
+  /** 0 if the line is rejected or no longer used. */
   readonly port: number;
   /** RTP/AVP, RTP/SAVP, RTP/AVPF ... */
   readonly protocol: string;
-  /** The m-line's formats as written: an answer repeats them when it rejects the line. */
+  /** The m-line's formats as written. An answer repeats them when it rejects the line. */
   readonly formats: string;
-  /** Own c= line or the session's; IPv6 without brackets; '0.0.0.0' is the old hold. Empty only on a rejected line. */
+  /** From the media-level or session-level c= line, with IPv6 unbracketed. '0.0.0.0' is the legacy hold. Empty only on a rejected line. */
   readonly host: string;
-  /** a=rtcp (RFC 3605); null: the port after the RTP port. */
+  /** a=rtcp (RFC 3605). Null means the RTP port + 1. */
   readonly rtcp: { readonly port: number; readonly host: string | null } | null;
   /** a=rtcp-mux (RFC 5761). */
   readonly isMuxed: boolean;
   readonly direction: Direction;
-  /** By preference, without telephone-event and without formats that have no name. */
+  /** In order of preference, excluding telephone-event and formats without a name. */
   readonly codecs: readonly SdpCodec[];
   readonly dtmf: readonly DtmfFormat[];
   readonly ptimeMs: number | null;
@@ -69,15 +69,15 @@ export interface MediaDescription {
 
 export interface SessionDescription {
   readonly originUser: string;
-  /** Decimal digits: others use 64 bits. */
+  /** A decimal string, because peers use 64-bit values. */
   readonly sessionId: string;
   readonly sessionVersion: string;
-  /** Of the c= line of the session, else of o=. */
+  /** From the session-level c= line, or else from o=. */
   readonly host: string;
   readonly media: readonly MediaDescription[];
 }
 
-/** `no-media`: no m-line. `bad-media`: an m-line that cannot be read. */
+/** `no-media` means that there is no m-line, and `bad-media` that one cannot be parsed. */
 export type SdpFailureKind =
   | 'too-large'
   | 'garbage'
@@ -92,12 +92,12 @@ export type SdpParseResult =
   | { readonly ok: true; readonly description: SessionDescription }
   | { readonly ok: false; readonly failure: { readonly kind: SdpFailureKind; readonly detail: string } };
 
-/** Browsers with many candidates write 10 kB; the bound is what a hostile body may cost us (about 10 ms). */
+/** Browsers with many candidates write 10 kB. This limits the cost of a malicious body to about 10 ms. */
 export const SDP_CHARACTERS_MAX = 32_768;
-/** Each line offered is a line answered: more is an amplifier, not a conference. */
+/** Every offered line must be answered, so more would only serve an amplification attack. */
 export const SDP_MEDIA_MAX = 32;
 
-/** Formats that need no rtpmap (RFC 3551, section 6). G722 is written with 8,000 although it samples 16,000. */
+/** Static payload types, which need no rtpmap (RFC 3551, section 6). G722 is signaled as 8,000 Hz although it samples at 16,000. */
 const STATIC_FORMATS: ReadonlyMap<number, { readonly name: string; readonly clockRateHz: number }> = new Map(
   [
     [0, 'PCMU', 8000] as const,
@@ -114,12 +114,12 @@ const STATIC_FORMATS: ReadonlyMap<number, { readonly name: string; readonly cloc
   ].map(([payloadType, name, clockRateHz]) => [payloadType, { name, clockRateHz }]),
 );
 
-/** `25070/1` is one port (RFC 8866, 5.14), which the library's grammar does not know. */
+/** `25070/1` means one port (RFC 8866, 5.14), which the library's grammar does not support. */
 const ONE_PORT = /^(m=\w+ \d+)\/1(?= )/gm;
 
 const HOST = /^[A-Za-z0-9.:_-]{1,255}$/;
 
-/** What reading gives up with; caught in parseSdp. */
+/** Thrown during parsing and caught in parseSdp. */
 class SdpError extends Error {
   readonly kind: SdpFailureKind;
   constructor(kind: SdpFailureKind, detail: string) {
@@ -128,19 +128,16 @@ class SdpError extends Error {
   }
 }
 
-/**
- * sdp-transform gives numbers for digits and the text itself where they are too many: an integer of 0 to `max`, or
- * null.
- */
+/** Returns an integer from 0 to `max`, or null. sdp-transform converts digits to a number, but leaves overlong ones as a string. */
 export function integer(value: unknown, max: number): number | null {
   const number = typeof value === 'number' ? value : typeof value === 'string' && /^\d{1,10}$/.test(value) ? Number(value) : -1;
   return Number.isInteger(number) && number >= 0 && number <= max ? number : null;
 }
 
 /**
- * Reads a session description. Unknown lines and formats are skipped; an m-line of any kind is kept. Refused: no v=0
- * first, no o=, no m-line, an m-line that cannot be read, ports beyond 65,535, and (unless the line is rejected) no
- * unicast address to send to. Never throws.
+ * Parses a session description and never throws. Unknown lines and formats are skipped, and m-lines of any kind are
+ * kept. It fails if v=0 is not first, o= or m= is missing, an m-line is unreadable, a port exceeds 65,535, or a line
+ * that is not rejected has no unicast address.
  */
 export function parseSdp(text: string): SdpParseResult {
   try {
@@ -157,7 +154,7 @@ function readDescription(text: string): SessionDescription {
   const { origin, connection, direction = 'sendrecv', media } = splitLines(text.replace(ONE_PORT, '$1'));
   const sessionId = String(origin?.sessionId ?? '');
   const sessionVersion = String(origin?.sessionVersion ?? '');
-  if (!/^\d{1,20}$/.test(sessionId) || !/^\d{1,20}$/.test(sessionVersion)) throw new SdpError('origin', 'no o= line that can be read');
+  if (!/^\d{1,20}$/.test(sessionId) || !/^\d{1,20}$/.test(sessionVersion)) throw new SdpError('origin', 'no valid o= line');
   if (media.length === 0) throw new SdpError('no-media', 'no m= line');
   if (media.length > SDP_MEDIA_MAX) throw new SdpError('too-many-media', `${media.length} m= lines`);
   const host = readHost(connection?.ip) ?? readHost(origin.address) ?? '';
@@ -170,13 +167,13 @@ function readDescription(text: string): SessionDescription {
   };
 }
 
-/** Multicast, written with its time to live, is refused with all else that is no name: load goes to one host. */
+/** Rejects anything that is not a plain host, including multicast addresses with a TTL, because load goes to one host. */
 function readHost(ip: unknown): string | null {
   return typeof ip === 'string' && HOST.test(ip) ? ip : null;
 }
 
 function readMedia(lines: SplitMedia, sessionHost: string | null, sessionDirection: Direction): MediaDescription {
-  // A line that the library's grammar does not match leaves no fields at all.
+  // A line that does not match the library's grammar has no fields at all.
   if (typeof lines.type !== 'string' || lines.payloads === undefined || lines.payloads === '') {
     throw new SdpError('bad-media', 'an m= line that is not "media port protocol formats"');
   }
@@ -239,10 +236,7 @@ export function readFormats(lines: SplitMedia): Pick<MediaDescription, 'codecs' 
   return { codecs, dtmf };
 }
 
-/**
- * RFC 4568, section 9.2: inline:key[|lifetime][|MKI:bytes]. Several keys in a line, or none that can be read: no line
- * for us.
- */
+/** RFC 4568, section 9.2: inline:key[|lifetime][|MKI:bytes]. A line with several keys or an unreadable key is ignored. */
 function readCrypto(line: NonNullable<SplitMedia['crypto']>[number]): SdpCrypto[] {
   const tag = integer(line.id, 999_999_999);
   const parts = /^inline:([A-Za-z0-9+/]{1,200}={0,2})(?:\|(2\^)?(\d{1,15}))?(?:\|(\d{1,9}):(\d{1,3}))?$/.exec(String(line.config));
@@ -263,7 +257,8 @@ function readCrypto(line: NonNullable<SplitMedia['crypto']>[number]): SdpCrypto[
 const addressOf = (host: string): string => (host.includes(':') ? `IN IP6 ${host}` : `IN IP4 ${host}`);
 
 /**
- * The description as text, lines in the order of RFC 8866, section 5. The session's c= stands where a line has no own.
+ * Serializes a description in the line order of RFC 8866, section 5. An m-line gets a c= line only if its host differs
+ * from the session's.
  */
 export function writeSdp(description: SessionDescription): string {
   const { originUser, sessionId, sessionVersion, host, media } = description;

@@ -1,11 +1,11 @@
-// Checks of decoded data, built from small parts: a shape is a function that says whether a value is exactly that.
-// Exactly: a missing key, an extra key, a fraction where an integer belongs or one byte too many is a no, because two
-// nodes that read the same bytes must agree on whether they are valid. `fields` is typed by the message it checks, so
-// that a field added to messages.ts does not compile until its shape is written.
+// Combinators for validating decoded wire data. A shape is a predicate that accepts exactly one structure: a missing or
+// extra key, a fraction instead of an integer, or one byte too many is rejected, because all nodes must agree on
+// whether the same bytes are valid. `fields` is typed by the message that it checks, so a field added to messages.ts
+// does not compile until it has a shape.
 
 export type Shape = (value: unknown) => boolean;
 
-/** Text of at most so many UTF-16 units. */
+/** A string of at most `lengthMax` UTF-16 code units. */
 export const textOf =
   (lengthMax: number): Shape =>
   (value) =>
@@ -21,7 +21,7 @@ export const integerOf =
   (value) =>
     Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max;
 
-/** dag-cbor has neither NaN nor the infinities; this refuses them in hand-made values too. */
+/** DAG-CBOR has neither NaN nor infinities. This also rejects them in locally built values. */
 export const numberShape: Shape = (value) => Number.isFinite(value);
 export const flagShape: Shape = (value) => typeof value === 'boolean';
 export const nullShape: Shape = (value) => value === null;
@@ -46,7 +46,7 @@ export const listOf =
   (value) =>
     Array.isArray(value) && value.length <= countMax && value.every(shape);
 
-/** A map with free keys, except __proto__: code that copies it key by key would change the copy's prototype instead. */
+/** A map with arbitrary keys except __proto__, which would change the prototype of a key-by-key copy. */
 export const recordOf =
   (shape: Shape, keysMax: number): Shape =>
   (value) => {
@@ -57,10 +57,7 @@ export const recordOf =
 
 const optionals = new WeakSet<Shape>();
 
-/**
- * The value of a key that may be left out of `fields`: what came after version 1 was fixed, so that messages without it
- * keep their bytes.
- */
+/** Marks a key of `fields` as optional. Used for keys added after version 1, so that messages without them keep their encoding. */
 export function optional(shape: Shape): Shape {
   const own: Shape = (value) => shape(value);
   optionals.add(own);
@@ -94,7 +91,7 @@ export function fields<T>(shapes: { readonly [K in keyof T]-?: Shape }): Shape {
   };
 }
 
-/** Any plain data, nested at most so deep: for parts whose meaning is somebody else's. */
+/** Any plain data up to the given nesting depth, for content that another module interprets. */
 export function dataOf(depthMax: number): Shape {
   const scalar = eitherOf(nullShape, flagShape, numberShape, textOf(64 * 1024), bytesOf(0, 64 * 1024));
   if (depthMax === 0) return scalar;

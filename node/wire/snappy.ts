@@ -1,13 +1,13 @@
-// Snappy's block format (https://github.com/google/snappy/blob/main/format_description.txt), as remote write asks for
-// it: length, then literals and copies. The greedy search for repeats is that of the reference (a table of where four
-// bytes were last seen, blocks of 64 kB, so an offset fits in two bytes), without its speed: the labels of a batch
-// repeat from series to series, and traffic costs money. Writing only; nobody sends us any.
+// Compresses data in Snappy's block format (https://github.com/google/snappy/blob/main/format_description.txt), as
+// remote write requires. It uses the greedy match search of the reference implementation (a hash table of 4-byte
+// sequences, and 64 kB blocks so that an offset fits in two bytes), without its optimizations. Real compression is
+// worthwhile because labels repeat across series and egress costs money. There is no decompressor.
 
 import { varintBytes } from './protobuf-writer.ts';
 
 const BLOCK_BYTES = 65_536;
 const HASH_BITS = 14;
-/** A copy says 1 to 64 bytes; below four a literal is no longer. */
+/** A copy covers 1 to 64 bytes. Below four bytes, a literal is at least as short. */
 const COPY_BYTES_MAX = 64;
 const MATCH_BYTES_MIN = 4;
 const TAG_COPY_2 = 2;
@@ -68,7 +68,7 @@ function compressBlock(output: Output, input: Uint8Array, start: number, end: nu
 }
 
 export function snappyBlock(input: Uint8Array): Uint8Array {
-  // The reference's bound for what cannot be compressed.
+  // The reference implementation's size bound for incompressible input.
   const output: Output = { bytes: new Uint8Array(32 + input.length + Math.ceil(input.length / 6)), at: 0 };
   for (const byte of varintBytes(input.length)) output.bytes[output.at++] = byte;
   const table = new Int32Array(1 << HASH_BITS);

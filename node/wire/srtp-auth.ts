@@ -1,15 +1,15 @@
-// HMAC-SHA1 (RFC 2104, FIPS 180-4) as SRTP needs it: one key, very many short messages, each followed by four bytes
-// that are not sent (RFC 3711, 4.2). The two key blocks are compressed once. It is written out because node:crypto has
-// no keyed state that can be used again: createHmac for each packet takes ten times as long (13 us against 1.1 for 172
-// bytes). Nothing else should hash with it.
+// HMAC-SHA1 (RFC 2104, FIPS 180-4) specialized for SRTP: one key and many short messages, each followed by four bytes
+// that are not transmitted (RFC 3711, 4.2). The two key blocks are compressed only once. It is hand-written because
+// node:crypto cannot reuse a keyed state, and calling createHmac per packet takes ten times as long (13 µs against 1.1
+// µs for 172 bytes). Do not use it for anything else.
 
-/** Bytes of a tag: 80 of the 160 bits. */
+/** Tag length: 80 of the 160 bits. */
 export const TAG_BYTES = 10;
 
 export interface Authenticator {
-  /** Writes the tag over bytes[start, end) and then the 32 bits of `suffix` to bytes[at, at + 10). */
+  /** Computes the tag over bytes[start, end) followed by the 32-bit `suffix`, and writes it to bytes[at, at + 10). */
   readonly sign: (bytes: Uint8Array, start: number, end: number, suffix: number, at: number) => void;
-  /** Is bytes[at, at + 10) that tag? */
+  /** Returns whether bytes[at, at + 10) equals that tag. */
   readonly verify: (bytes: Uint8Array, start: number, end: number, suffix: number, at: number) => boolean;
 }
 
@@ -17,7 +17,7 @@ const BLOCK_BYTES = 64;
 const schedule = new Int32Array(80);
 /** Chaining value while a message is hashed. */
 const state = new Int32Array(5);
-/** What does not fill a block, then the suffix, padding and length: at most two blocks. */
+/** The final partial block, followed by the suffix, padding and length. At most two blocks. */
 const tail = new Uint8Array(2 * BLOCK_BYTES);
 const outerMessage = new Uint8Array(BLOCK_BYTES);
 const INITIAL = Int32Array.of(0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0);
@@ -33,7 +33,7 @@ function expand(bytes: Uint8Array, start: number): void {
   }
 }
 
-/** One block into `state`. Four loops rather than one with a choice: a third less time. */
+/** Compresses one block into `state`. Four loops take a third less time than one loop with a branch. */
 function compress(bytes: Uint8Array, start: number): void {
   expand(bytes, start);
   const w = schedule;
@@ -89,7 +89,7 @@ function putUint32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value;
 }
 
-/** The chaining value after the key, each byte combined with `pad`. */
+/** Returns the chaining value after the key block, which is the key XORed with `pad`. */
 function keyed(key: Uint8Array, pad: number): Int32Array {
   const block = new Uint8Array(BLOCK_BYTES).fill(pad);
   for (const [index, byte] of key.entries()) block[index] = byte ^ pad;
@@ -98,10 +98,10 @@ function keyed(key: Uint8Array, pad: number): Int32Array {
   return Int32Array.from(state);
 }
 
-/** Five words of the inner hash, then five of the outer. */
+/** Returns the five words of the inner hash state, followed by the five of the outer. */
 export const keyedStates = (key: Uint8Array): Int32Array => Int32Array.of(...keyed(key, 0x36), ...keyed(key, 0x5c));
 
-/** `key`: at most 64 bytes (SRTP's has 20). */
+/** `key` must be at most 64 bytes. SRTP's has 20. */
 export function createAuthenticator(key: Uint8Array): Authenticator {
   const inner = keyed(key, 0x36);
   const outer = keyed(key, 0x5c);

@@ -1,13 +1,13 @@
-// Keys and ciphers of SRTP: session keys from a master key (RFC 3711, 4.3, key derivation rate 0), what a cipher must do,
-// and one for machines where media/openssl.ts cannot be had. That one has AES in counter mode (4.1.1) only. A call into
-// node:crypto costs as much as a kilobyte of AES, so it feeds one AES-128-ECB cipher the counter blocks of several
-// packets to come, and takes the keystream out of that store. Which packet has which index is srtp.ts.
+// SRTP key derivation (RFC 3711, 4.3, with key derivation rate 0), the packet cipher interface, and a portable cipher
+// for machines where media/openssl.ts is unavailable. The portable cipher supports only AES in counter mode (4.1.1). A
+// call into node:crypto costs as much as a kilobyte of AES, so it precomputes the keystream of several packets in one
+// AES-128-ECB call. srtp.ts determines each packet's index.
 
 import { createCipheriv } from 'node:crypto';
 import { assert } from '../base/assert.ts';
 import { createAuthenticator, TAG_BYTES } from './srtp-auth.ts';
 
-/** `rtcpTagAt`, `rtcpIndexAt`: where these stand behind an RTCP packet (RFC 7714, 9.2; RFC 3711, 3.4). */
+/** `rtcpTagAt` and `rtcpIndexAt` are offsets from the end of an RTCP packet (RFC 7714, 9.2; RFC 3711, 3.4). */
 export const SUITES = {
   AEAD_AES_128_GCM: { saltBytes: 12, tagBytes: 16, rtcpTagAt: 0, rtcpIndexAt: 16 },
   AES_CM_128_HMAC_SHA1_80: { saltBytes: 14, tagBytes: TAG_BYTES, rtcpTagAt: 4, rtcpIndexAt: 0 },
@@ -16,12 +16,12 @@ export const SUITES = {
 export type Suite = keyof typeof SUITES;
 
 /**
- * Works on a packet where it stands: bytes[start, payload) stay readable, bytes[payload, end) are secret, the tag is at
- * `tagAt`. `suffix`: the rollover counter of RTP, or the word with the index of RTCP.
+ * Works on a packet in place: bytes[start, payload) stay in the clear, bytes[payload, end) are encrypted, and the tag
+ * is at `tagAt`. `suffix` is the rollover counter for RTP, or the index word for RTCP.
  */
 export interface PacketCipher {
   seal(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): void;
-  /** False: not authentic, and the payload may be spoiled. */
+  /** Returns false if authentication fails. The payload may then be corrupted. */
   open(bytes: Uint8Array, start: number, payload: number, end: number, ssrc: number, index: number, suffix: number, tagAt: number): boolean;
 }
 
@@ -29,7 +29,7 @@ export type CipherMaker = (suite: Suite, keys: SessionKeys, isRtcp: boolean) => 
 
 type Cipher = ReturnType<typeof createCipheriv>;
 
-/** Session keys of one kind of packet. */
+/** The session keys for RTP or for RTCP. */
 export interface SessionKeys {
   /** AES-128, 16 bytes. */
   readonly cipher: Uint8Array;
@@ -49,15 +49,15 @@ function ecb(key: Uint8Array): Cipher {
   return cipher;
 }
 
-/** Session keys for RTP (labels 0 to 2) and RTCP (3 to 5). `keyAndSalt`: 30 bytes, or 28 for GCM. */
+/** Derives the session keys for RTP (labels 0 to 2) and RTCP (3 to 5). `keyAndSalt` has 30 bytes, or 28 for GCM. */
 export function deriveKeys(keyAndSalt: Uint8Array): { readonly rtp: SessionKeys; readonly rtcp: SessionKeys } {
   const salt = keyAndSalt.subarray(MASTER_KEY_BYTES, MASTER_KEY_BYTES + SALT_BYTES);
-  /** Of each label two blocks: 32 bytes, of which the authentication key takes 20. */
+  /** Two blocks per label, because the authentication key needs 20 bytes. */
   const blocks = new Uint8Array(6 * 2 * BLOCK_BYTES);
   for (let index = 0; index < 12; index++) {
     const at = index * BLOCK_BYTES;
     blocks.set(salt, at);
-    // The label stands left of the 48 bits of the index (0), right-aligned with the salt.
+    // The label precedes the 48-bit index (0), right-aligned with the salt.
     blocks[at + 7] = (blocks[at + 7] as number) ^ (index >> 1);
     blocks[at + 15] = index & 1;
   }
@@ -70,9 +70,9 @@ export function deriveKeys(keyAndSalt: Uint8Array): { readonly rtp: SessionKeys;
 /** XORs bytes[start, end) with the keystream of a packet. `index`: 48 bits for RTP, 31 for RTCP. */
 export type Keystream = (bytes: Uint8Array, start: number, end: number, ssrc: number, index: number) => void;
 
-/** Keystream kept for packets to come: twelve of G.711. More costs memory for each stream, less costs calls. */
+/** Size of the precomputed keystream: twelve G.711 packets. More costs memory per stream, and less costs more calls. */
 const STORE_BYTES = 2048;
-/** Largest packet: its counter blocks, and with smaller ones those of all packets in the store. */
+/** Holds the counter blocks of the largest packet, or of all precomputed smaller ones. */
 const counters = new Uint8Array(65_536);
 const counterWords = new DataView(counters.buffer);
 
@@ -82,7 +82,7 @@ export function createKeystream({ cipher: key, salt }: Pick<SessionKeys, 'cipher
   let store: Uint8Array = new Uint8Array(0);
   let storeSsrc = 0;
   let firstIndex = 0;
-  /** Packets in the store, and what each has of it. */
+  /** The number of precomputed packets, and the keystream bytes for each. */
   let packets = 0;
   let packetBytes = 0;
 
@@ -120,7 +120,7 @@ export function createKeystream({ cipher: key, salt }: Pick<SessionKeys, 'cipher
 }
 
 export const portableCipher: CipherMaker = (suite, keys) => {
-  assert(suite === 'AES_CM_128_HMAC_SHA1_80', 'the one suite that needs no OpenSSL');
+  assert(suite === 'AES_CM_128_HMAC_SHA1_80', 'only AES_CM_128_HMAC_SHA1_80 is available without OpenSSL');
   const keystream = createKeystream(keys);
   const authenticator = createAuthenticator(keys.auth);
   return {

@@ -1,46 +1,47 @@
-// SRTP and SRTCP (RFC 3711, and RFC 7714 for GCM): protects what we send, and opens what came - authentic, not seen
-// before - in place, so that the packet engine can work in its arenas. It decides which packet has which index, for each
-// SSRC; the cipher is handed in. No key identifiers and no rekeying: SDP (sdp-negotiate.ts) accepts no line that needs them.
+// SRTP and SRTCP (RFC 3711, and RFC 7714 for GCM): protects outgoing packets, and authenticates, replay-checks and
+// decrypts incoming ones. It works in place, so that the packet engine can use its arenas, and tracks the packet index
+// per SSRC; the cipher is injected. MKIs and rekeying are not supported, and sdp-negotiate.ts accepts no line that
+// needs them.
 
 import { assert } from '../base/assert.ts';
 import { read16, read32, unwrap16, write32 } from './big-endian.ts';
 import { rtpPayloadStart } from './rtp.ts';
 import { type CipherMaker, deriveKeys, type PacketCipher, portableCipher, type SessionKeys, SUITES, type Suite } from './srtp-cipher.ts';
 
-/** Of one direction: 16 bytes, and the salt of the suite. */
+/** The master key of one direction: 16 bytes, followed by the suite's salt. */
 export interface MasterKey {
   readonly suite: Suite;
   readonly keyAndSalt: Uint8Array;
 }
 
-/** One that stands in SDP (RFC 4568). */
+/** A master key that is exchanged in SDP (RFC 4568). */
 export interface SrtpKey extends MasterKey {
   readonly suite: 'AES_CM_128_HMAC_SHA1_80';
 }
 
-/** Results of opening a packet beside its length: counted by kind. */
+/** Error results of unprotecting a packet, returned instead of its length. */
 export const SRTP_MALFORMED = -1;
 export const SRTP_NOT_AUTHENTIC = -2;
 export const SRTP_REPLAYED = -3;
 
-/** Sender's packet type and SSRC stay readable (RFC 3711, 3.4). */
+/** The RTCP header and sender SSRC stay in the clear (RFC 3711, 3.4). */
 const RTCP_CLEAR_BYTES = 8;
 const RTCP_INDEX_BYTES = 4;
-/** A bit that says "encrypted" stands before the 31 of the index. */
+/** The E flag, which precedes the 31-bit index. */
 const ENCRYPTED = 1 << 31;
-/** Bound on the SSRCs of one direction: each new one beyond it forgets the one that has been silent longest. */
+/** Maximum number of SSRCs per direction. Beyond it, the least recently used one is evicted. */
 export const SSRC_COUNT_MAX = 1_024;
-/** Of so many forgotten ones the index is kept: without its rollover counter, one that was only muted is lost for good. */
+/**
+ * Number of evicted SSRCs whose index is kept. Without its rollover counter, a source that was only muted could never
+ * be decrypted again.
+ */
 const FORGOTTEN_MAX = 8_192;
-/** Packets behind the newest that can still be told from replays. As in browsers: a retransmission of video must fit. */
+/** Size of the replay window in packets. As in browsers, it must be large enough for video retransmissions. */
 export const REPLAY_WINDOW = 1_024;
 
 const rolloversOf = (index: number): number => Math.floor(index / 0x1_0000);
 
-/**
- * The 48-bit index of a packet with this sequence number, nearest to the highest one known (RFC 3711, 3.3.1 and
- * appendix A).
- */
+/** Returns the 48-bit index for a sequence number that is nearest to the highest known index (RFC 3711, 3.3.1 and appendix A). */
 function indexOf(highest: number, sequence: number): number {
   const index = unwrap16(sequence, highest);
   return index < 0 ? index + 0x1_0000 : index;
@@ -49,9 +50,9 @@ function indexOf(highest: number, sequence: number): number {
 interface Source {
   readonly ssrc: number;
   highest: number;
-  /** By the count of all packets. */
+  /** The flow's packet count when this source was last used. */
   lastUse: number;
-  /** A ring with a bit for each index; made with the first gap. Until then all from `first` to `highest` have come. */
+  /** A ring with one bit per index, allocated at the first gap. Until then, all indexes from `first` to `highest` have arrived. */
   seen: Uint8Array | null;
   readonly first: number;
 }
@@ -79,22 +80,22 @@ function noteSeen(source: Source, index: number): void {
   mark(source.seen, index, 1);
 }
 
-/** One kind of packet in one direction. */
+/** The state for RTP or RTCP in one direction. */
 class Flow {
   readonly #sources = new Map<number, Source>();
-  /** Highest indexes, the oldest first. */
+  /** The highest index of each evicted SSRC, oldest first. */
   forgotten: Map<number, number> | null = null;
   readonly #make: () => PacketCipher;
   #cipher: PacketCipher | null = null;
   #uses = 0;
-  /** Most flows have one source, and with thousands of flows a look into the map waits for memory. */
+  /** Most flows have one source, and with thousands of flows a map lookup is a cache miss. */
   #newest: Source | undefined;
 
   constructor(maker: CipherMaker, suite: Suite, keys: SessionKeys, isRtcp: boolean) {
     this.#make = () => maker(suite, keys, isRtcp);
   }
 
-  /** Made with the first packet: many flows never have one. */
+  /** Created on first use, because many flows never carry a packet. */
   get cipher(): PacketCipher {
     this.#cipher ??= this.#make();
     return this.#cipher;
@@ -125,12 +126,12 @@ class Flow {
   }
 }
 
-/** Protects the packet at bytes[start, start + length) where it stands and returns its new length: that room must be there. */
+/** Protects the packet at bytes[start, start + length) in place and returns its new length. The buffer must have room for it. */
 export class SrtpSender {
   readonly #layout: (typeof SUITES)[Suite];
   readonly #rtp: Flow;
   readonly #rtcp: Flow;
-  /** One count for all SSRCs: a receiver only asks that it goes up. */
+  /** One counter for all SSRCs, because a receiver only requires it to increase. */
   #rtcpIndex = 0;
 
   constructor({ suite, keyAndSalt }: MasterKey, maker: CipherMaker = portableCipher) {
@@ -141,14 +142,14 @@ export class SrtpSender {
   }
 
   /**
-   * Sequence numbers go up, retransmissions apart, and should begin below 32,768: else a receiver that misses the first
-   * packets may take the wrong rollover counter (RFC 3711, 3.3.1).
+   * Sequence numbers must increase, except for retransmissions, and should start below 32,768. Otherwise a receiver
+   * that misses the first packets may guess the wrong rollover counter (RFC 3711, 3.3.1).
    */
   protect(bytes: Uint8Array, start: number, length: number): number {
     const { tagBytes } = this.#layout;
     const end = start + length;
     const payload = rtpPayloadStart(bytes, start, end);
-    assert(payload >= 0 && end + tagBytes <= bytes.length, 'an RTP packet with room for its tag');
+    assert(payload >= 0 && end + tagBytes <= bytes.length, 'expected an RTP packet with room for its tag');
     const ssrc = read32(bytes, start + 8);
     const sequence = read16(bytes, start + 2);
     const source = this.#rtp.sourceOf(ssrc);
@@ -161,7 +162,10 @@ export class SrtpSender {
   protectRtcp(bytes: Uint8Array, start: number, length: number): number {
     const { tagBytes, rtcpTagAt, rtcpIndexAt } = this.#layout;
     const end = start + length;
-    assert(length >= RTCP_CLEAR_BYTES && end + RTCP_INDEX_BYTES + tagBytes <= bytes.length, 'an RTCP packet with room for its tag');
+    assert(
+      length >= RTCP_CLEAR_BYTES && end + RTCP_INDEX_BYTES + tagBytes <= bytes.length,
+      'expected an RTCP packet with room for its tag',
+    );
     const index = this.#rtcpIndex;
     const word = ENCRYPTED | index;
     this.#rtcpIndex = (index + 1) & ~ENCRYPTED;
@@ -171,7 +175,7 @@ export class SrtpSender {
   }
 }
 
-/** Opens the packet at bytes[start, start + length) where it stands: its length without protection, or one of SRTP_MALFORMED ... */
+/** Unprotects the packet at bytes[start, start + length) in place. Returns its plaintext length, or an error such as SRTP_MALFORMED. */
 export class SrtpReceiver {
   readonly #layout: (typeof SUITES)[Suite];
   readonly #rtp: Flow;

@@ -1,17 +1,17 @@
-// VP8 for receivers that forward, count or dissect but never watch: frames of a wanted size with a real frame header
-// (RFC 6386, 9.1; 640x480) and a pattern behind it, and their packets with the payload descriptor of RFC 7741. The last
-// packet of a frame carries the marker.
+// Generates synthetic VP8 for receivers that forward, count or dissect video but never decode it. Frames have the
+// requested size, with a valid frame header (RFC 6386, 9.1; 640x480) followed by a pattern, and packets have the
+// payload descriptor of RFC 7741. The last packet of a frame carries the marker bit.
 
 const KEYFRAME_HEADER_BYTES = 10;
 const FRAME_BYTES_MIN = KEYFRAME_HEADER_BYTES + 1;
-/** Of the frame tag: version 0, shown. Bit 0 says "no keyframe"; the size of the first partition stands above bit 5. */
+/** Frame tag bits for version 0 and show_frame. Bit 0 marks an interframe, and the first partition's size starts at bit 5. */
 const SHOWN = 0x10;
 const WIDTH = 640;
 const HEIGHT = 480;
 /** 19 bits. */
 const FIRST_PARTITION_BYTES_MAX = 0x7ffff;
 
-/** A frame, `bytes` long (at least 11). */
+/** Returns a frame that is `bytes` long (at least 11). */
 export function vp8Frame({ isKeyframe, bytes }: { isKeyframe: boolean; bytes: number }): Uint8Array {
   const frame = new Uint8Array(Math.max(bytes, FRAME_BYTES_MIN));
   const headerBytes = isKeyframe ? KEYFRAME_HEADER_BYTES : 3;
@@ -25,8 +25,8 @@ export function vp8Frame({ isKeyframe, bytes }: { isKeyframe: boolean; bytes: nu
 }
 
 /**
- * RTP payloads of a frame in nearly equal parts, none longer than `payloadBytesMax` (at least 64). `pictureId`: 7 bits,
- * one more (modulo 128) for each frame; null leaves it out.
+ * Splits a frame into nearly equal RTP payloads of at most `payloadBytesMax` (at least 64). `pictureId` has 7 bits and
+ * increases by one per frame; null omits it.
  */
 export function vp8Payloads(frame: Uint8Array, payloadBytesMax: number, pictureId: number | null): Uint8Array[] {
   const descriptorBytes = pictureId === null ? 1 : 3;
@@ -35,7 +35,7 @@ export function vp8Payloads(frame: Uint8Array, payloadBytesMax: number, pictureI
     const from = Math.floor((frame.length * index) / count);
     const until = Math.floor((frame.length * (index + 1)) / count);
     const payload = new Uint8Array(descriptorBytes + until - from);
-    // S on the beginning of the one partition; X and I when a picture id follows (RFC 7741, 4.2).
+    // S marks the start of the only partition. X and I indicate that a picture ID follows (RFC 7741, 4.2).
     payload[0] = (index === 0 ? 0x10 : 0) | (pictureId === null ? 0 : 0x80);
     if (pictureId !== null) {
       payload[1] = 0x80;

@@ -1,7 +1,7 @@
-// WAV files as a source of telephone speech: RIFF with PCM, floats or G.711, mono or stereo, at 8 kHz or any
-// higher rate, turned into 8 kHz mono samples. Stereo is averaged, higher rates pass a windowed-sinc low-pass at 3.6
-// kHz before every n-th sample is taken. Recorders that were killed leave sizes of 0 or 4 GiB in the header: what bytes
-// there are is what is played. Everything else is refused with what to do.
+// Reads a WAV file as 8 kHz mono samples for telephone audio. It accepts PCM, floats or G.711, mono or stereo, at 8 kHz
+// or more; stereo is averaged, and higher rates are resampled through a windowed-sinc low-pass filter at 3.6 kHz. A
+// recorder that was killed leaves a size of 0 or 4 GiB in the header, in which case all available bytes are used. Other
+// files are rejected with a hint on converting them.
 
 import { decodeG711 } from './g711.ts';
 
@@ -13,7 +13,7 @@ export type WavResult =
 
 /** Sampling rate of the result. */
 export const SPEECH_RATE_HZ = 8000;
-/** A script keeps every packet in memory: 90,000 of 20 ms. */
+/** Limited because a media script keeps every packet in memory: 90,000 packets of 20 ms. */
 const SECONDS_MAX = 1800;
 const RATE_HZ_MAX = 192_000;
 const HOW_TO_CONVERT = 'convert it: ffmpeg -i in.wav -ar 8000 -ac 1 -c:a pcm_s16le out.wav';
@@ -22,7 +22,7 @@ const FORMAT_PCM = 1;
 const FORMAT_FLOAT = 3;
 const FORMAT_PCMA = 6;
 const FORMAT_PCMU = 7;
-/** The real format is the first word of the sub-format's GUID. */
+/** The actual format is the first word of the subformat's GUID. */
 const FORMAT_EXTENSIBLE = 0xfffe;
 
 interface Format {
@@ -44,13 +44,15 @@ export function readWav(bytes: Uint8Array): WavResult {
   if (format === null) return fail('truncated', 'no fmt chunk before the end');
   if (data === null) return fail('truncated', 'no data chunk before the end');
   const { code, channels, rateHz, bits } = format;
-  if (channels !== 1 && channels !== 2) return fail('channels', `${channels} channels; mono or stereo is read; ${HOW_TO_CONVERT}`);
+  if (channels !== 1 && channels !== 2)
+    return fail('channels', `${channels} channels; only mono and stereo are supported; ${HOW_TO_CONVERT}`);
   if (rateHz < SPEECH_RATE_HZ || rateHz > RATE_HZ_MAX)
-    return fail('rate', `${rateHz} Hz; ${SPEECH_RATE_HZ} to ${RATE_HZ_MAX} is read; ${HOW_TO_CONVERT}`);
+    return fail('rate', `${rateHz} Hz; only ${SPEECH_RATE_HZ} to ${RATE_HZ_MAX} Hz are supported; ${HOW_TO_CONVERT}`);
   const decode = decoderOf(code, bits);
-  if (decode === null) return fail('encoding', `format ${code} with ${bits} bits; PCM, floats, mu-law or A-law is read; ${HOW_TO_CONVERT}`);
+  if (decode === null)
+    return fail('encoding', `format ${code} with ${bits} bits; only PCM, floats, mu-law and A-law are supported; ${HOW_TO_CONVERT}`);
   const seconds = data.length / ((bits / 8) * channels * rateHz);
-  if (seconds > SECONDS_MAX) return fail('too-long', `${Math.round(seconds)} s; at most ${SECONDS_MAX} are read`);
+  if (seconds > SECONDS_MAX) return fail('too-long', `${Math.round(seconds)} s; at most ${SECONDS_MAX} s are supported`);
   const samples = decode(data);
   const mono = channels === 1 ? samples : averaged(samples);
   if (mono.length === 0) return fail('empty', 'no samples');
@@ -89,7 +91,7 @@ function findChunks(bytes: Uint8Array): { format: Format | null; data: Uint8Arra
 
 type SampleReader = (view: DataView, at: number) => number;
 
-/** Of PCM and floats, each as a sample of 16 bits; by format and bits. */
+/** Readers that convert one PCM or float sample to 16 bits, keyed by format and bit depth. */
 const READERS: Readonly<Record<string, SampleReader>> = {
   [`${FORMAT_PCM} 8`]: (view, at) => (view.getUint8(at) - 128) << 8,
   [`${FORMAT_PCM} 16`]: (view, at) => view.getInt16(at, true),
@@ -101,7 +103,7 @@ const READERS: Readonly<Record<string, SampleReader>> = {
 
 const fromFloat = (value: number): number => Math.max(-32_768, Math.min(32_767, Math.round(value * 32_767)));
 
-/** Null for what is not read. A half sample at the end is left out. */
+/** Returns null for an unsupported format. A partial sample at the end is dropped. */
 function decoderOf(code: number, bits: number): ((data: Uint8Array) => Int16Array) | null {
   if (code === FORMAT_PCMU && bits === 8) return (data) => decodeG711('PCMU', data);
   if (code === FORMAT_PCMA && bits === 8) return (data) => decodeG711('PCMA', data);
@@ -114,15 +116,14 @@ function decoderOf(code: number, bits: number): ((data: Uint8Array) => Int16Arra
   };
 }
 
-/** Below the 4 kHz that 8,000 samples a second can carry, with room for the filter's slope. */
+/** Below the Nyquist frequency of 4 kHz, with room for the filter's transition band. */
 const CUTOFF_HZ = 3600;
-/** Length of the filter to each side, in samples of the result. */
+/** Half-length of the filter, in output samples. */
 const FILTER_SAMPLES = 16;
 
 /**
- * Each result sample: the low-passed source at that moment, by a sinc under a Hann window. Source and result meet again
- * after at most 8,000 results (1 for 16 kHz, 80 for 44.1), so the filter is computed once for each place between two
- * source samples.
+ * Polyphase resampling with a Hann-windowed sinc. The phases repeat after at most 8,000 output samples (1 for 16 kHz,
+ * 80 for 44.1 kHz), so each phase's filter is computed once.
  */
 function resample(source: Int16Array, rateHz: number): Int16Array {
   const reach = Math.ceil((FILTER_SAMPLES * rateHz) / SPEECH_RATE_HZ);
@@ -142,10 +143,7 @@ function resample(source: Int16Array, rateHz: number): Int16Array {
   return result;
 }
 
-/**
- * Weights of the source samples from `reach` before to `reach` after a moment that lies `offset` of a sample behind the
- * middle one.
- */
+/** Returns the weights of the source samples within `reach` of a point that lies `offset` samples after the middle one. */
 function lowPass(reach: number, offset: number, rateHz: number): Float64Array {
   const bandwidth = (2 * CUTOFF_HZ) / rateHz;
   return Float64Array.from({ length: 2 * reach + 1 }, (_, tap) => {

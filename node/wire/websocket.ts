@@ -1,6 +1,5 @@
-// Frames of a WebSocket as its client reads and writes them (RFC 6455, 5), without I/O and extensions. Bytes come in any
-// pieces. What a connection must remember between two pieces is an object that exists only while a frame or message is
-// unfinished, so that a connection on which nothing happens costs nothing here.
+// Client-side WebSocket framing (RFC 6455, section 5), without I/O or extensions. Input may be split anywhere. Parser
+// state is allocated only while a frame or message is incomplete, so an idle connection costs nothing here.
 
 import { isUtf8 } from 'node:buffer';
 
@@ -10,25 +9,25 @@ export const OPCODE = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, 
 export const CLOSE = { noStatus: 1005, abnormal: 1006, protocol: 1002, notText: 1007, tooLarge: 1009 } as const;
 
 export interface FrameSink {
-  /** Bytes are valid during the call only, here and below. */
+  /** The buffer is valid only during the call, as in all these callbacks. */
   readonly onMessage: (data: Buffer) => void;
   readonly onPing: (data: Buffer) => void;
   readonly onPong: (data: Buffer) => void;
-  /** The last that is read. */
+  /** Nothing is read after this call. */
   readonly onClose: (code: number, reason: string) => void;
-  /** Nothing more is wanted. */
+  /** When true, parsing stops. */
   readonly isClosed: boolean;
 }
 
-/** How the other side broke the protocol, or a bound of ours. */
+/** A protocol violation by the peer, or an exceeded local limit. */
 export interface Breach {
   readonly code: number;
   readonly message: string;
-  /** Nothing is wrong with this message: all connections together have too many unfinished ones. */
+  /** Set if the message is valid, but all connections together hold too much incomplete data. */
   readonly isOutOfRoom?: true;
 }
 
-/** What unfinished frames and messages of many connections may take together. */
+/** The memory budget for incomplete frames and messages, shared by many connections. */
 export interface Room {
   readonly bytesMax: number;
   bytes: number;
@@ -38,20 +37,20 @@ const NOTHING = Buffer.alloc(0);
 const HEAD_BYTES_MAX = 10;
 const CONTROL_BYTES_MAX = 125;
 
-/** Of one connection whose last piece ended within something. */
+/** The parser state of a connection whose last chunk ended within a frame or message. */
 export class Unfinished {
-  /** The beginning of a frame's head. */
+  /** The start of an incomplete frame header. */
   head: Buffer = NOTHING;
-  /** A frame whose head is complete: its first byte, room for its payload, and how much of that has come. */
+  /** A frame with a complete header: its first byte, its payload buffer, and how much of the payload has arrived. */
   first = 0;
   payload: Buffer | null = null;
   filled = 0;
-  /** Fragments of a message, of which the last has not come; 0: there is none. */
+  /** The opcode of the fragmented message in progress, or 0 if there is none. */
   opcode = 0;
-  /** One after the other in one buffer: an object for each would let empty ones take memory without end. */
+  /** Fragments are concatenated in one buffer. With one object each, empty fragments could use unlimited memory. */
   fragments: Buffer = NOTHING;
   fragmentBytes = 0;
-  /** Taken of the room. */
+  /** Bytes reserved from the budget. */
   bytes = 0;
   readonly #room: Room;
 
@@ -59,7 +58,7 @@ export class Unfinished {
     this.#room = room;
   }
 
-  /** False when there is no room for so much more. */
+  /** Reserves bytes from the budget. Returns false if it is exhausted. */
   take(bytes: number): boolean {
     if (this.#room.bytes + bytes > this.#room.bytesMax) return false;
     this.#room.bytes += bytes;
@@ -67,13 +66,13 @@ export class Unfinished {
     return true;
   }
 
-  /** Gives room back; all of it when the connection is over. */
+  /** Returns bytes to the budget, by default all of them, as when the connection ends. */
   release(bytes = this.bytes): void {
     this.#room.bytes -= bytes;
     this.bytes -= bytes;
   }
 
-  /** False when there is no room for it. */
+  /** Returns false if the budget is exhausted. */
   maybeAddFragment(payload: Buffer, messageBytesMax: number): boolean {
     const bytes = this.fragmentBytes + payload.length;
     if (bytes > this.fragments.length) {
@@ -92,14 +91,14 @@ export class Unfinished {
 
 export interface FrameReading {
   readonly sink: FrameSink;
-  /** Of a whole message. */
+  /** Maximum size of a reassembled message. */
   readonly messageBytesMax: number;
   readonly room: Room;
 }
 
 export const isBreach = (state: Unfinished | Breach | null): state is Breach => state !== null && !(state instanceof Unfinished);
 
-/** Reads a piece; `before` is what the last call answered. After a breach the connection is of no more use. */
+/** Parses a chunk. `before` is the result of the previous call. After a violation, the connection cannot be used. */
 export function readFrames(piece: Buffer, before: Unfinished | null, reading: FrameReading): Unfinished | Breach | null {
   const { sink } = reading;
   let unfinished = before;
@@ -146,7 +145,7 @@ export function readFrames(piece: Buffer, before: Unfinished | null, reading: Fr
       unfinished.filled = bytes.copy(unfinished.payload, 0, start);
       break;
     }
-    // Nearly all messages are one frame that came whole.
+    // Nearly all messages are a single frame that arrived in one chunk.
     const taken = takeFrame(first, bytes.subarray(start, at), unfinished, reading);
     if (isBreach(taken)) return over(taken);
     unfinished = taken;
@@ -154,7 +153,7 @@ export function readFrames(piece: Buffer, before: Unfinished | null, reading: Fr
   return unfinished?.isIdle ? null : unfinished;
 }
 
-/** -1 while the second byte has not come. */
+/** Returns the header length, or -1 until the second byte has arrived. */
 function headBytesOf(bytes: Buffer, at: number): number {
   if (at + 1 >= bytes.length) return -1;
   const length = (bytes[at + 1] as number) & 0x7f;
@@ -165,7 +164,7 @@ function headBytesOf(bytes: Buffer, at: number): number {
 function payloadBytes(bytes: Buffer, at: number): number {
   const length = (bytes[at + 1] as number) & 0x7f;
   if (length < 126) return length;
-  // Beyond 2^53 it is not exact, and too much all the same.
+  // Above 2^53 the length is inexact, but it exceeds the limit anyway.
   return length === 126 ? bytes.readUInt16BE(at + 2) : bytes.readUInt32BE(at + 2) * 2 ** 32 + bytes.readUInt32BE(at + 6);
 }
 
@@ -173,11 +172,11 @@ const protocolBreach = (message: string): Breach => ({ code: CLOSE.protocol, mes
 
 function breachOf(first: number, second: number, length: number): Breach | null {
   const opcode = first & 15;
-  if ((first & 0x70) !== 0) return protocolBreach('a reserved bit is set, and no extension was agreed');
-  if (opcode > OPCODE.pong || (opcode > OPCODE.binary && opcode < OPCODE.close)) return protocolBreach(`no such opcode: ${opcode}`);
-  if ((second & 0x80) !== 0) return protocolBreach('a frame of the server is masked');
+  if ((first & 0x70) !== 0) return protocolBreach('a reserved bit is set, but no extension was negotiated');
+  if (opcode > OPCODE.pong || (opcode > OPCODE.binary && opcode < OPCODE.close)) return protocolBreach(`unknown opcode: ${opcode}`);
+  if ((second & 0x80) !== 0) return protocolBreach('a frame from the server is masked');
   if (opcode >= OPCODE.close && ((first & 0x80) === 0 || length > CONTROL_BYTES_MAX || (second & 0x7f) > CONTROL_BYTES_MAX))
-    return protocolBreach('a control frame in pieces, or longer than 125 bytes');
+    return protocolBreach('a control frame is fragmented or longer than 125 bytes');
   return null;
 }
 
@@ -188,11 +187,11 @@ function tooLarge(first: number, length: number, unfinished: Unfinished | null, 
 
 const noRoom = ({ bytesMax }: Room): Breach => ({
   code: CLOSE.tooLarge,
-  message: `unfinished messages of all connections take more than ${bytesMax} bytes`,
+  message: `incomplete messages of all connections exceed ${bytesMax} bytes`,
   isOutOfRoom: true,
 });
 
-/** What is unfinished after a whole frame, or what is wrong with it. */
+/** Processes a complete frame. Returns the new parser state, or a violation. */
 function takeFrame(first: number, payload: Buffer, before: Unfinished | null, reading: FrameReading): Unfinished | Breach | null {
   const { sink } = reading;
   const opcode = first & 15;
@@ -213,7 +212,7 @@ function takeData(
 ): Unfinished | Breach | null {
   const isWithin = before !== null && before.opcode !== 0;
   if (isWithin !== (opcode === OPCODE.continuation))
-    return protocolBreach(isWithin ? 'a message within another' : 'a continuation of nothing');
+    return protocolBreach(isWithin ? 'a new message began inside a fragmented message' : 'a continuation frame without a message');
   if (!isWithin && isFinal) return deliver(opcode, payload, sink) ?? before;
   const unfinished = before ?? new Unfinished(room);
   if (!unfinished.maybeAddFragment(payload, messageBytesMax)) return noRoom(room);
@@ -229,25 +228,25 @@ function takeData(
 }
 
 function deliver(opcode: number, data: Buffer, sink: FrameSink): Breach | null {
-  if (opcode === OPCODE.text && !isUtf8(data)) return { code: CLOSE.notText, message: 'a text that is no UTF-8' };
+  if (opcode === OPCODE.text && !isUtf8(data)) return { code: CLOSE.notText, message: 'a text message is not valid UTF-8' };
   sink.onMessage(data);
   return null;
 }
 
 function takeClose(payload: Buffer, sink: FrameSink): Breach | null {
-  if (payload.length === 1) return protocolBreach('half a close code');
+  if (payload.length === 1) return protocolBreach('a truncated close code');
   const code = payload.length === 0 ? CLOSE.noStatus : payload.readUInt16BE(0);
-  if (payload.length > 0 && !isCloseCode(code)) return protocolBreach(`no close code: ${code}`);
-  if (!isUtf8(payload.subarray(2))) return { code: CLOSE.notText, message: 'a reason for closing that is no UTF-8' };
+  if (payload.length > 0 && !isCloseCode(code)) return protocolBreach(`invalid close code: ${code}`);
+  if (!isUtf8(payload.subarray(2))) return { code: CLOSE.notText, message: 'the close reason is not valid UTF-8' };
   sink.onClose(code, payload.toString('utf8', 2));
   return null;
 }
 
-/** RFC 6455, 7.4: the others are told and never sent. */
+/** Returns whether a code may appear on the wire (RFC 6455, 7.4). The others are only reported locally. */
 export const isCloseCode = (code: number): boolean =>
   (code >= 1000 && code <= 1003) || (code >= 1007 && code <= 1014) || (code >= 3000 && code <= 4999);
 
-/** A whole message or control frame of a client; `mask`: 32 random bits. */
+/** Builds an unfragmented client frame. `mask` is 32 random bits. */
 export function clientFrame(opcode: number, payload: Buffer, mask: number): Buffer {
   const { length } = payload;
   const lengthBytes = length < 126 ? 0 : length < 65_536 ? 2 : 8;
@@ -263,7 +262,7 @@ export function clientFrame(opcode: number, payload: Buffer, mask: number): Buff
   return frame;
 }
 
-/** What a close frame carries. */
+/** Builds the payload of a close frame. */
 export function closePayload(code: number): Buffer {
   if (code === CLOSE.noStatus) return NOTHING;
   const payload = Buffer.allocUnsafe(2);

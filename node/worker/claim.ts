@@ -1,8 +1,10 @@
-// The load of one claim: the lives of its shard, started when due and stopped when planned. One timer entry looks ahead
-// to the next start; a life that waits for its meeting's facts starts when they come. A claim taken over in the middle
-// (fromMs > 0) restarts what should be active now through the worker's ramp limiter, never as a burst, and skips the
-// past. It is finished when nothing is left to start, to wait or to run; where an order wants less than the plan, not
-// before its time in the plan is over: a paused load has nothing left either, and is resumed.
+// Runs the load of one claim: starts each session of its shard when due, and stops it as planned. A single timer waits
+// for the next start, and a session that needs its meeting's facts starts when they arrive. A claim that is taken over
+// in mid-run (fromMs > 0) skips past sessions, and restarts the active ones through the worker's ramp limiter instead
+// of in a burst.
+//
+// The claim is finished when no session is pending or running. If a scale command has reduced the load, it lasts until
+// its planned end, because a paused load may be resumed.
 
 import type { TimerEntry } from '../base/clock.ts';
 import type { LeaveReason } from '../endpoints/endpoint.ts';
@@ -15,21 +17,22 @@ export interface ClaimLoad {
   readonly id: string;
   readonly shard: Shard;
   readonly begin: () => void;
-  /** Lives that the plan wants active at this moment; `onChange` hears how it came to that since the last call. */
+  /** Returns the number of sessions planned to be active now. `onChange` receives each change since the last call. */
   readonly owned: (nowMs: number, onChange?: (atMs: number, by: 1 | -1) => void) => number;
-  /** The plan wants nobody any more. */
+  /** Returns whether all planned sessions have ended. */
   readonly isOver: (nowMs: number) => boolean;
-  /** Told to stop before its time: another node may go on with it. */
+  /** Returns whether the claim was stopped early, in which case another node may continue it. */
   readonly isStopping: () => boolean;
   readonly activeCount: () => number;
   readonly running: () => RunningLife[];
-  /** Facts of these meetings have come. */
+  /** Call when the facts of these meetings have arrived. */
   readonly meetingsKnown: (meetings: ReadonlySet<number>) => void;
   /**
-   * New lives after a scale order: what runs and is wanted no longer leaves, what is wanted and does not run starts.
+   * Replaces the planned sessions after a scale command. Running sessions that are no longer planned leave, and newly
+   * planned ones start.
    */
   readonly replan: (lives: readonly EndpointLife[], isReduced: boolean) => void;
-  /** Nothing starts any more; what runs leaves. */
+  /** Starts no more sessions, and tells the running ones to leave. */
   readonly stop: (reason: LeaveReason, graceMs: number) => void;
 }
 
@@ -38,28 +41,28 @@ export interface ClaimInit {
   readonly shard: Shard;
   /** Ordered by startMs. */
   readonly lives: readonly EndpointLife[];
-  /** An order wants less than was planned: a later one may want more again. */
+  /** Whether a scale command has reduced the load below the plan. A later one may raise it again. */
   readonly isReduced: boolean;
   readonly t0Ms: number;
   readonly fromMs: number;
   readonly timers: Timers;
-  /** The next moment at which a restart is allowed, and takes it. */
+  /** Reserves and returns the next time at which a restart is allowed. */
   readonly takeRestart: () => number;
-  /** Gives the next endpoint of the step at `startMs` its delay (start-slices.ts). */
+  /** Returns the delay for the next endpoint of the step at `startMs` (start-slices.ts). */
   readonly sliceDelayMs: (startMs: number) => number;
   readonly isMeetingKnown: (meeting: number) => boolean;
   readonly start: (life: EndpointLife, dueMs: number, onGone: OnGone) => RunningLife;
   readonly gracefulStopMs: number;
-  /** Once: everything planned has been and gone (`finished`), or stop() has come to its end. */
+  /** Called once, when all planned sessions have ended (`finished`) or stop() has completed. */
   readonly onEnd: (finished: boolean) => void;
 }
 
-/** Nothing starts before begin(), so that the owner can take the claim into its books first. */
+/** Nothing starts before begin(), so that the owner can register the claim first. */
 export function createClaimLoad(init: ClaimInit): ClaimLoad {
   return new Claim(init);
 }
 
-/** Slot and life in one number: what a running life is known by when the plan changes. */
+/** Packs slot and session index into one number, which identifies a running session across replanning. */
 const keyOf = (life: EndpointLife): number => life.lifeIndex * 2 ** 32 + life.endpointIndex;
 
 class Claim implements ClaimLoad {
@@ -67,20 +70,20 @@ class Claim implements ClaimLoad {
   readonly shard: Shard;
   readonly #init: ClaimInit;
   readonly #active = new Map<number, RunningLife>();
-  /** Lives whose meeting is not known yet, by meeting. */
+  /** Sessions whose meeting is not yet known, by meeting. */
   readonly #waiting = new Map<number, EndpointLife[]>();
-  /** The highest life started of each slot: a new plan must not start it again. */
+  /** The highest session index started in each slot, so that replanning does not start it again. */
   readonly #startedLife = new Map<number, number>();
   #lives: readonly EndpointLife[];
   #stopsMs: Float64Array;
   #next = 0;
-  /** When the next life starts, once it has been given its slice. */
+  /** When the next session starts, once it has been assigned a slice. */
   #nextDueMs: number | null = null;
-  /** Endpoints that a scale order adds are not late for the time before that order. */
+  /** Endpoints that a scale command adds do not count as late for the time before that command. */
   #replannedMs = Number.NEGATIVE_INFINITY;
   #ownedStarts = 0;
   #ownedStops = 0;
-  /** Lives that wait for their turn to restart. */
+  /** Sessions waiting for their turn to restart. */
   readonly #restarting = new Set<number>();
   #entry: TimerEntry | null = null;
   #isStopping = false;
@@ -177,7 +180,7 @@ class Claim implements ClaimLoad {
     this.#endWhenDone();
   }
 
-  /** Starts what is due and sleeps until the next start. After a slice, the worker serves its sockets first. */
+  /** Starts the due sessions and sleeps until the next start. After each slice, the worker serves its sockets first. */
   #startDue(): void {
     const { timers, t0Ms } = this.#init;
     const sleepUntil = (atMs: number): void => this.#sleep(timers.at(Math.max(atMs, this.#replannedMs), () => this.#startDue()));
@@ -195,7 +198,10 @@ class Claim implements ClaimLoad {
     this.#endWhenDone();
   }
 
-  /** The planned start of the next life, or its slice if it belongs to a step. A short life keeps at least half its length. */
+  /**
+   * Returns the planned start of the next session, or its slice if it is part of a step. A short session keeps at least
+   * half its length.
+   */
   #scheduledMs({ startMs, stopMs }: EndpointLife): number {
     const isInStep = this.#lives[this.#next - 1]?.startMs === startMs;
     return this.#init.t0Ms + startMs + (isInStep ? Math.min(this.#init.sliceDelayMs(startMs), (stopMs - startMs) / 2) : 0);

@@ -1,5 +1,6 @@
-// What a worker hands to its node: once a second, everything since the last time. Due times are absolute (start + n
-// seconds), so a late delta does not make all later ones late, and how late it is shows a blocked event loop.
+// Sends a worker's deltas to its node: once per second, everything recorded since the previous one. Due times are
+// absolute (start + n seconds), so a late delta does not delay the later ones, and its lateness reveals a blocked event
+// loop.
 
 import type { TimerEntry } from '../base/clock.ts';
 import { METRIC } from '../report/builtin-metrics.ts';
@@ -12,9 +13,9 @@ import type { FromWorker, WorkerHealth } from './protocol.ts';
 import type { Timers } from './timers.ts';
 
 export interface Deltas {
-  /** `windowDueAtMs`: a moment at which the node closes a window. Without it, the first delta is due in a second. */
+  /** `windowDueAtMs` is a time at which the node closes a window. Without it, the first delta is due in one second. */
   readonly start: (windowDueAtMs?: number) => void;
-  /** Sends what there is, at once. */
+  /** Sends a delta immediately. */
   readonly flush: () => void;
   readonly close: () => void;
 }
@@ -26,12 +27,12 @@ export interface DeltasInit {
   readonly send: (message: FromWorker) => void;
   readonly groups: () => readonly WorkerGroup[];
   readonly claims: () => readonly ClaimLoad[];
-  /** Claims that ended since the last call. */
+  /** Returns the claims that ended since the last call. */
   readonly takeEnded: () => readonly ClaimLoad[];
 }
 
 const PERIOD_MS = 1000;
-/** A delta is sent this long before its window closes, so that it is there in time. */
+/** A delta is sent this long before its window closes, so that it arrives in time. */
 const AHEAD_MS = 50;
 
 export function createDeltas({ timers, statistics, health, send, groups, claims, takeEnded }: DeltasInit): Deltas {
@@ -50,7 +51,7 @@ export function createDeltas({ timers, statistics, health, send, groups, claims,
     entry = timers.at(atMs, () => {
       const nowMs = timers.nowMs();
       deliver(nowMs, health.take(nowMs, nowMs - atMs));
-      // After a pause of seconds one delta carries them all.
+      // After a pause of several seconds, one delta covers them all.
       const missed = Math.floor((nowMs - atMs) / PERIOD_MS);
       sleepUntil(atMs + (missed + 1) * PERIOD_MS);
     });
@@ -74,11 +75,11 @@ interface Change {
   readonly by: 1 | -1;
 }
 
-/** The highest level on the way to the one of now. */
+/** Returns the peak level during the changes that led to the current `level`. */
 function peakBefore(level: number, changes: readonly Change[]): number {
   let before = changes.reduce((sum, { by }) => sum - by, level);
   let peak = before;
-  // Of one moment the stops first: who takes another's place is not there beside it.
+  // At equal times, stops come first, so that an endpoint does not overlap the one that it replaces.
   for (const { by } of changes.toSorted((left, right) => left.atMs - right.atMs || left.by - right.by)) {
     before += by;
     peak = Math.max(peak, before);
@@ -87,8 +88,9 @@ function peakBefore(level: number, changes: readonly Change[]): number {
 }
 
 /**
- * Started, finished and failed count since the last call; active and owned are of now, and `levels` has their highest
- * since then. Claims that ended since are named too: whether the figures count depends on who had them by right.
+ * Returns the load per group. Started, finished and failed are counts since the last call; active and owned are current
+ * values, and `levels` has their peaks since then. Claims that ended since are listed too, because whether the samples
+ * count depends on the rightful owner.
  */
 function loadOf(
   groups: readonly WorkerGroup[],
@@ -99,7 +101,7 @@ function loadOf(
   const load: GroupLoad[] = [];
   const levels: Series[] = [];
   const all: Change[] = [];
-  // What another node goes on with would be counted at both within the same second.
+  // Otherwise load that another node continues would be counted on both nodes within the same second.
   const isHandedOver = ended.some((claim) => claim.isStopping());
   const addLevel = (metric: string, tags: Tags, last: number, peak: number): void => {
     levels.push({ metric, tags, data: { kind: 'gauge', last, min: last, max: isHandedOver ? last : peak } });

@@ -7,7 +7,7 @@ import { devNull } from 'node:os';
 
 /** Opening this many takes about 0.1 s. A larger load needs seconds to connect, and a few more doublings do not matter. */
 const DESCRIPTORS_MAX = 16_384;
-/** The worker's own files take some of the table too. */
+/** Allowance for the worker's own files. */
 const OWN_DESCRIPTORS = 64;
 
 export function growDescriptorTable(connections: number): void {

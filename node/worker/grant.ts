@@ -1,15 +1,15 @@
-// The worker's own guard of its node's lease: load may run until the last grant, and not a moment longer (P3). While
-// there is load and no grant has come yet, a short time is given, because the order of the node's first messages is not
-// promised.
+// Enforces the node's lease inside the worker: load may run only until the last grant expires (P3). If load arrives
+// before the first grant, a short grace period applies, because the order of the node's first messages is not
+// guaranteed.
 
 import type { TimerEntry } from '../base/clock.ts';
 import type { Timers } from './timers.ts';
 
 export interface Grant {
   readonly renew: (untilMs: number) => void;
-  /** There is load now: from here on a grant is needed. */
+  /** Call when load starts. From then on, a grant is required. */
   readonly expect: () => void;
-  /** No load is left: nothing to guard. */
+  /** Call when no load is left. */
   readonly forget: () => void;
 }
 
@@ -34,7 +34,7 @@ export function createGrant(timers: Timers, onLapse: () => void): Grant {
   return {
     renew(renewedMs) {
       untilMs = Math.max(untilMs, renewedMs);
-      // The guard looks at the latest grant when it fires; it needs no moving a second before every time.
+      // The timer checks the latest grant when it fires, so it does not need to be rescheduled on every renewal.
     },
     expect() {
       if (entry === null) guard(Math.max(untilMs, timers.nowMs() + FIRST_GRANT_MS_MAX));

@@ -1,6 +1,6 @@
-// A group of the scenario in one worker: its prepared endpoint factory, its tagged statistics, and the counts of its
-// lives. Shared by all claims of the group that this worker runs, so that pools and compiled templates exist once.
-// A group with `impairment` is prepared once for each network, so that what a type measures has that tag.
+// The state of one scenario group in a worker: its prepared endpoint factory, its tagged statistics, and its session
+// counts. All claims of the group in this worker share it, so that pools and compiled templates exist only once. A
+// group with `impairment` is prepared once per network, so that its measurements carry that tag.
 
 import { metricsOfBehavior } from '../../scenarios/check-groups.ts';
 import type { Clock } from '../base/clock.ts';
@@ -16,7 +16,7 @@ import { createSessions, type Sessions } from './sessions.ts';
 
 export interface LevelCounts {
   active: number;
-  /** Most at one time since the last delta. */
+  /** Peak concurrency since the last delta. */
   activePeak: number;
 }
 
@@ -26,7 +26,7 @@ export interface GroupCounts extends LevelCounts {
   failed: number;
 }
 
-/** The endpoints of a group that are on the same kind of network; mostly all. */
+/** The endpoints of a group that have the same network conditions. Usually that is all of them. */
 export interface GroupPart {
   readonly share: number;
   readonly impairment: Impairment;
@@ -42,7 +42,7 @@ export interface WorkerGroup {
   readonly parts: readonly GroupPart[];
   readonly partOf: (endpointIndex: number) => GroupPart;
   readonly load: GroupCounts;
-  /** Of all groups of the worker together. */
+  /** Counts across all groups of the worker. */
   readonly all: LevelCounts;
   readonly sessions: Sessions;
   readonly targetFault: ReportError;
@@ -61,11 +61,11 @@ export interface GroupInit {
   readonly admitTarget: Admission;
   readonly workFolder: string;
   readonly scenarioFolder: string;
-  /** Told of every fault that is the generator's. */
+  /** Called for every error that is attributed to the generator. */
   readonly onGeneratorFault: (cause: string) => void;
 }
 
-/** Rejects when the type cannot be prepared: then the group cannot run here at all. */
+/** Rejects if the type cannot be prepared, in which case the group cannot run on this worker. */
 export async function prepareGroup(init: GroupInit): Promise<WorkerGroup> {
   const { group, type, statistics } = init;
   statistics.declare(metricsOfBehavior({ kind: type, options: group.behavior }));
@@ -109,7 +109,7 @@ const tagsOf = (group: ValidGroup): Tags => ({ ...group.tags, group: group.name 
 async function preparePart(init: GroupInit, part: MixPart | null): Promise<GroupPart> {
   const { group, type, statistics, clock, health, admitTarget, workFolder, scenarioFolder } = init;
   const tags: Tags = { ...tagsOf(group), ...(part && { [NETWORK_TAG]: part.name }) };
-  // Levels stay those of the whole group: its peak cannot be made of the peaks of its parts.
+  // Gauges stay tagged by the whole group, because its peak cannot be derived from the peaks of its parts.
   const recorder: Recorder = { ...statistics.tagged(tags), gauge: statistics.tagged(tagsOf(group)).gauge };
   const factory = await type.prepare({
     group: group.name,

@@ -1,5 +1,6 @@
-// How the generator itself is doing in one worker (P8): CPU, memory, event-loop delay, and how late what was due got
-// started. Read once a second with each delta. The node adds its own figures and decides what taints a window.
+// Measures the generator's health in one worker (P8): CPU, memory, event loop delay, and the lateness of scheduled
+// work. It is read once per second with each delta. The node adds its own measurements and decides whether a window is
+// tainted.
 
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
@@ -7,29 +8,32 @@ import { BYTES_PER_MB } from '../report/units.ts';
 import type { WorkerHealth } from './protocol.ts';
 
 export interface HealthMeter {
-  /** One thing that was due was started so late. */
+  /** Records how late one scheduled action started. */
   readonly noteLateMs: (lateMs: number) => void;
-  /** Packets lost at an own socket, or a socket that could not be had: ports, descriptors or buffers are used up. */
+  /** Records packets dropped at a local socket, or a socket that could not be created for lack of ports, descriptors or buffers. */
   readonly noteSocketDrops: (count: number) => void;
-  /** An endpoint type's own reason not to trust this second. */
+  /** Records an endpoint type's reason for tainting this second. */
   readonly taint: (reason: string) => void;
   /**
-   * Figures since the last call. `tickLateMs`: how late the call itself is, which shows a block that the delay monitor
-   * slept through.
+   * Returns the measurements since the last call. `tickLateMs` is the lateness of the call itself, which reveals a
+   * stall that the delay monitor missed.
    */
   readonly take: (nowMs: number, tickLateMs: number) => WorkerHealth;
-  /** Delays and taints so far in this second, with the CPU use of the last one: over a few milliseconds that would be noise. */
+  /**
+   * Returns this second's delays and taints so far, with the previous second's CPU use, because a few milliseconds of
+   * it would be noise.
+   */
   readonly peek: () => WorkerHealth;
-  /** Forgets everything that was measured so far. */
+  /** Discards all measurements so far. */
   readonly reset: (nowMs: number) => void;
   readonly close: () => void;
 }
 
 const RESOLUTION_MS = 10;
-/** Buckets grow by the fourth root of 2 (19 %) from 0.05 ms: 80 of them reach 50 s. */
+/** Buckets grow by the fourth root of 2 (19%) from 0.05 ms, so 80 of them reach 50 s. */
 const BUCKETS = 80;
 const FIRST_MS = 0.05;
-/** Reasons a second; they are a few fixed sentences. */
+/** Maximum number of reasons per second. They are a few fixed strings. */
 const REASONS_MAX = 10;
 
 export function createHealthMeter(startMs: number): HealthMeter {
@@ -44,7 +48,7 @@ export function createHealthMeter(startMs: number): HealthMeter {
   let lastWaitMs = runQueueWaitMs();
   const peek = (tickLateMs = 0): WorkerHealth => ({
     ...last,
-    // The monitor reports the time between two of its ticks, of which its own period is no delay.
+    // The monitor reports the time between its ticks, so its period is subtracted.
     loopDelayMsMax: Math.max(tickLateMs, delay.max / 1e6 - RESOLUTION_MS, 0),
     latenessMsP99: percentile(buckets, 0.99),
     socketDrops,
@@ -90,7 +94,7 @@ export function createHealthMeter(startMs: number): HealthMeter {
   };
 }
 
-/** Upper edge of the bucket that holds the given share; 0 when there is nothing. */
+/** Returns the upper bound of the bucket that holds the given quantile, or 0 if there are no samples. */
 function percentile(buckets: Uint32Array, share: number): number {
   const total = buckets.reduce((sum, count) => sum + count, 0);
   let seen = 0;
@@ -101,7 +105,7 @@ function percentile(buckets: Uint32Array, share: number): number {
   return 0;
 }
 
-/** How long the main thread has waited on a run queue so far (Linux sched-stats); NaN where that cannot be read. */
+/** Returns the main thread's total run queue wait (Linux schedstat), or NaN if it cannot be read. */
 function runQueueWaitMs(): number {
   try {
     return Number(readFileSync('/proc/self/schedstat', 'latin1').split(' ')[1]) / 1e6;
@@ -110,7 +114,7 @@ function runQueueWaitMs(): number {
   }
 }
 
-/** Null when no descriptor is left to read it with: just then the delta must go out, which says so. */
+/** Returns null if no file descriptor is available to read it, because the delta that reports the exhaustion must still be sent. */
 function residentMb(): number | null {
   try {
     return process.memoryUsage.rss() / BYTES_PER_MB;

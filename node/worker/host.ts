@@ -1,7 +1,7 @@
-// A worker without its process: takes the node's messages, runs endpoints, and says once a second what happened.
-// Everything that touches the process (channel, exit, signals) is worker.ts; clock and channel come in, so tests run a
-// worker inside their own process. The grant is guarded here and not by the node, because a node that is paused or gone
-// cannot guard anything (P3): when it passes, all load stops by itself and the node is told that it did not finish.
+// The logic of a worker: handles the node's messages, runs endpoints, and reports once per second. Process concerns
+// (IPC channel, exit, signals) are in worker.ts, and the clock and channel are injected, so tests can run a worker
+// in-process. The worker enforces the grant itself, because a paused or dead node cannot (P3). When the grant expires,
+// all load stops and is reported as unfinished.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -34,20 +34,20 @@ export interface WorkerHostInit {
   readonly wallNowMs: () => number;
   readonly send: (message: FromWorker) => void;
   readonly loadTypes: (names?: readonly string[]) => Promise<EndpointRegistry>;
-  /** The node asked this worker to go; everything has been closed. */
+  /** Called after the node requested an exit and everything has been closed. */
   readonly onExit: () => void;
 }
 
 export interface WorkerHost {
   readonly handle: (message: ToWorker) => void;
-  /** An exception that nobody caught: some endpoint's code. */
+  /** Handles an uncaught exception from endpoint code. */
   readonly fault: (error: unknown) => void;
   readonly close: () => Promise<void>;
 }
 
 type LoadMessage = Extract<ToWorker, { type: 'load' }>;
 
-/** What is there after a successful setup. */
+/** The state after a successful setup. */
 interface Ready {
   readonly scenario: ValidScenario;
   readonly groups: readonly WorkerGroup[];
@@ -70,9 +70,9 @@ class Host implements WorkerHost {
   readonly #deltas: ReturnType<typeof createDeltas>;
   readonly #claims = new Map<ClaimId, { readonly message: LoadMessage; readonly load: ClaimLoad }>();
   readonly #endedIds = new Map<ClaimId, boolean>();
-  /** Whose lives were over before their time: what was planned for them was carried out, and is told as owned. */
+  /** Claims whose sessions finished early. Their planned load was delivered, so it is still reported as owned. */
   #carriedOut: ClaimLoad[] = [];
-  /** Since the last delta, which holds what they did last. */
+  /** Claims that ended since the last delta. The next delta holds their final samples. */
   #justEnded: ClaimLoad[] = [];
   #scales: ScaleOrder[] = [];
   #ready: Ready | null = null;
@@ -181,7 +181,7 @@ class Host implements WorkerHost {
     });
     this.#ready = { scenario, groups, desk, troubles };
     if (message.connections) growDescriptorTable(message.connections);
-    // What the process did to get up (loading, parsing) is no second of the run.
+    // Discard the startup work (loading, parsing), which is not part of the run.
     this.#health.reset(this.#timers.nowMs());
     this.#deltas.start(message.windowDueAtMs);
     this.#init.send({ type: 'ready' });
@@ -228,15 +228,13 @@ class Host implements WorkerHost {
   #stop(ids: readonly ClaimId[], reason: LeaveReason, graceMs: number): void {
     for (const id of ids) {
       const claim = this.#claims.get(id);
-      // The node must get an answer for every claim that it wants stopped, also for one that this worker never had.
+      // The node needs a response for every claim that it stops, even one that this worker never had.
       if (claim === undefined) this.#ended(id, false);
       else claim.load.stop(reason, graceMs);
     }
   }
 
-  /**
-   * Claims often end together: their ends are told in one message, after a delta with what their last moments recorded.
-   */
+  /** Claims often end together, so their ends are reported in one message, after a delta with their final samples. */
   #ended(id: ClaimId, finished: boolean): void {
     const claim = this.#claims.get(id);
     if (claim !== undefined) this.#justEnded.push(claim.load);
@@ -247,7 +245,7 @@ class Host implements WorkerHost {
     if (this.#claims.size === 0) this.#grant.forget();
   }
 
-  /** Each for the last time in the delta that holds the end of its plan. */
+  /** Each claim is included up to the delta that contains its planned end. */
   #carriedOutNow(): readonly ClaimLoad[] {
     const carriedOut = this.#carriedOut;
     const nowMs = this.#timers.nowMs();
@@ -266,7 +264,7 @@ class Host implements WorkerHost {
 
   #lapse(): void {
     if (this.#claims.size === 0) return;
-    this.#init.send({ type: 'note', level: 'warn', message: `no grant in time: ${this.#claims.size} claims stop by themselves` });
+    this.#init.send({ type: 'note', level: 'warn', message: `the grant expired: stopping ${this.#claims.size} claims` });
     this.#stop([...this.#claims.keys()], 'now', 0);
   }
 

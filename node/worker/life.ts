@@ -1,7 +1,7 @@
-// One endpoint's life as the worker sees it: created when due, aborted at its planned leave or at a drain, and gone
-// when run() has resolved. What the endpoint says about itself (joined, failed, broken) is counted here under its
-// group. An endpoint that throws or overstays its grace has broken its contract: that is the generator's fault and
-// never the target's.
+// Runs one endpoint session: the endpoint is created when due, aborted at its planned leave or at a drain, and finished
+// when run() resolves. The events that it reports (joined, failed, broken) are counted under its group. An endpoint
+// that throws or exceeds its grace period has violated its contract, which is attributed to the generator and never to
+// the target.
 
 import type { TimerEntry } from '../base/clock.ts';
 import { hashInts, keyedRng, type Rng } from '../base/rng.ts';
@@ -16,39 +16,36 @@ import type { Timers } from './timers.ts';
 
 export interface RunningLife {
   readonly life: EndpointLife;
-  /** Asks the endpoint to leave. Only the first call counts. */
+  /** Tells the endpoint to leave. Only the first call has an effect. */
   readonly leave: (reason: LeaveReason, graceMs: number) => void;
-  /** Moves the planned leave. */
+  /** Reschedules the planned leave. */
   readonly leaveAt: (atMs: number) => void;
   readonly cut: () => void;
-  /** An impairment has begun or ended for it. */
+  /** Reapplies the impairments after one has begun or ended. */
   readonly reimpair: () => void;
 }
 
-/** What all lives of a claim have in common, made once for them. */
+/** State shared by all sessions of a claim. */
 export interface LifeScope {
   readonly group: WorkerGroup;
   readonly timers: Timers;
   readonly share: EndpointShare;
   readonly seed: number;
   readonly runStartMs: number;
-  /** Those of faults, now. */
+  /** Returns the impairments that faults currently apply to a session. */
   readonly impairmentsOf: (life: EndpointLife) => readonly Impairment[];
   readonly valuesOf: (life: EndpointLife) => Readonly<Record<string, string>>;
 }
 
-/** Told once of each life when its endpoint is gone, or given up. */
+/** Called once per session, when its endpoint has finished or been abandoned. */
 export type OnGone = (life: EndpointLife) => void;
 
-/**
- * Beyond the grace that it was given, an endpoint may take this long before it is given up. Below Timing.stopMs, by
- * which an owner is silent.
- */
+/** Time beyond its grace period after which an endpoint is abandoned. Below Timing.stopMs, by which an owner must have stopped all load. */
 const OVERSTAY_MS = 600;
 
 /**
- * A worker holds tens of thousands of these, so that a life has only what its endpoint has asked for: values, randomness
- * and a signal are made when they are looked at, and functions that are handed on are made anew each time.
+ * A worker holds tens of thousands of these, so a session allocates only what its endpoint uses. Values, the random
+ * generator and the signal are created lazily, and callbacks are created on each access instead of being stored.
  */
 class Life implements RunningLife, EndpointContext {
   readonly life: EndpointLife;
@@ -61,7 +58,7 @@ class Life implements RunningLife, EndpointContext {
   #rng: Rng | null = null;
   #mile: Mile | null = null;
   #controller: AbortController | null = null;
-  /** The planned leave, and after that the end of the grace. */
+  /** Timer for the planned leave and, after that, for the end of the grace period. */
   #stop: TimerEntry;
   #graceMs: number;
   #session: SessionState = 'none';
@@ -171,8 +168,8 @@ class Life implements RunningLife, EndpointContext {
       level.activePeak = Math.max(level.activePeak, level.active);
     }
     this.#part.startLateness.record(timers.nowMs() - this.dueMs);
-    // A create() or run() that throws at once must look like a run() that rejects: the owner has not taken this life
-    // into its books yet.
+    // A synchronous throw from create() or run() must behave like a rejection, because the owner has not registered
+    // this session yet.
     this.#live().then(
       () => this.#gone(),
       (error) => this.#crashed(error),
@@ -245,7 +242,8 @@ class Life implements RunningLife, EndpointContext {
     group.sessions.attend(this.life.meetingIndex, -1);
     group.load.active--;
     group.all.active--;
-    // An endpoint that never got in, or was thrown out, has failed as a whole; single failures on the way are in the error counts.
+    // An endpoint that never joined or was disconnected has failed as a whole. Individual failures appear in the error
+    // counts.
     if (this.#hasFailed && !this.#isJoined) group.load.failed++;
     else group.load.finished++;
     this.#onGone(this.life);

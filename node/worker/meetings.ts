@@ -1,5 +1,5 @@
-// What a worker knows of meetings: facts that came from the log, and its own orders to make or remove some. Answers go
-// out in pieces, so that endpoints elsewhere can start while the rest is still being made.
+// A worker's registry of meetings: the facts received from the log, and its own requests to create or remove meetings.
+// Results are sent in chunks, so that endpoints elsewhere can start while the remaining meetings are being created.
 
 import type { Clock } from '../base/clock.ts';
 import type { Trace } from '../base/trace.ts';
@@ -27,7 +27,7 @@ export interface MeetingDeskInit {
   readonly trace?: Trace | undefined;
 }
 
-/** Facts in one answer; smaller pieces reach the waiting endpoints sooner, and cost the log an entry each. */
+/** Facts per message. Smaller chunks reach waiting endpoints sooner, but each costs a log entry. */
 const FACTS_PER_ANSWER = 25;
 
 export function createMeetingDesk({ scenario, clock, admitTarget, send, readFile, trace }: MeetingDeskInit): MeetingDesk {

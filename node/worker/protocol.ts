@@ -1,6 +1,6 @@
-// What a node and its worker processes say over the IPC channel (child_process, 'advanced' serialization). The node
-// owns claims and leases; the worker owns endpoints. A worker whose channel closes exits at once: its node is dead. A
-// worker whose grant passes stops its load by itself, also while its node is paused or hung.
+// The IPC protocol between a node and its worker processes (child_process, 'advanced' serialization). The node owns
+// claims and leases, and the worker owns endpoints. A worker exits immediately when its channel closes, because its
+// node is dead. It stops its load when its grant expires, even if its node is paused or hung.
 
 import type { MeetingFacts } from '../core/messages.ts';
 import type { ScaleOrder, Shard } from '../plan/plan-types.ts';
@@ -10,7 +10,7 @@ import type { ErrorCount, GroupLoad, Series } from '../report/stats-types.ts';
 /** Claim id as it appears in samples: `${shard}.${epoch}`. */
 export type ClaimId = string;
 
-/** With the names of all its groups; times are on the machine's monotonic clock. */
+/** A scheduled client fault that lists all its groups. Times are on the machine's monotonic clock. */
 export interface TimedTrouble extends Trouble {
   readonly id: string;
   readonly seed: number;
@@ -34,7 +34,7 @@ export type ToWorker =
       readonly connections?: number;
       /** The endpoint types that the scenario uses. Without this list, the worker loads all types. */
       readonly types?: readonly string[];
-      /** A moment at which the node closes a window. Deltas are sent just before, so samples land in their own second. */
+      /** A time at which the node closes a window. Deltas are sent just before, so that samples land in the right second. */
       readonly windowDueAtMs?: number;
     }
   | { readonly type: 'provision'; readonly id: ClaimId; readonly shard: Shard; readonly meetings: readonly number[] }
@@ -54,9 +54,9 @@ export type ToWorker =
   | { readonly type: 'grant'; readonly untilMs: number }
   | { readonly type: 'scale'; readonly scale: ScaleOrder }
   | { readonly type: 'trouble'; readonly trouble: TimedTrouble }
-  /** Ends a trouble before its time. */
+  /** Ends a client fault early. */
   | { readonly type: 'relieve'; readonly id: string }
-  /** Asks for a delta now. */
+  /** Requests an immediate delta. */
   | { readonly type: 'flush' }
   | { readonly type: 'exit' };
 
@@ -67,7 +67,7 @@ export type FromWorker =
   | { readonly type: 'provision-failed'; readonly id: ClaimId; readonly message: string }
   | { readonly type: 'torn-down'; readonly id: ClaimId; readonly meetings: readonly number[]; readonly failures: number }
   | { readonly type: 'stopped'; readonly ids: readonly ClaimId[]; readonly finished: boolean }
-  /** Once a second: everything since the last one. */
+  /** Sent once per second, with everything recorded since the previous delta. */
   | {
       readonly type: 'delta';
       readonly series: readonly Series[];
@@ -86,6 +86,6 @@ export interface WorkerHealth {
   readonly loopDelayMsMax: number;
   readonly latenessMsP99: number;
   readonly socketDrops: number;
-  /** What an endpoint type said of the generator in this second ('media sent late'): reasons not to trust it. */
+  /** Reasons for tainting this second that endpoint types reported, such as 'media sent late'. */
   readonly tainted: readonly string[];
 }

@@ -1,6 +1,6 @@
-// Making and removing meetings through the target's own API: at most so many calls a second, a few tries each, and never
-// twice for a meeting that this worker has made already. A meeting that cannot be made fails the order with a message a
-// person can act on (exit 100); one that cannot be removed is counted and the rest is still removed.
+// Creates and removes meetings through the target's API, with a rate limit and a few attempts per call. A meeting that
+// this worker has already created is never created again. If a meeting cannot be created, the request fails with an
+// actionable message (exit 100). If one cannot be removed, the failure is counted and the others are still removed.
 
 import type { Clock } from '../base/clock.ts';
 import { exponentialBackoffMs } from '../base/retry.ts';
@@ -21,7 +21,7 @@ export interface ProvisionInit {
   readonly call: MeetingCall;
   readonly clock: Clock;
   readonly admitTarget: (url: string) => void;
-  /** Values for the templates of one meeting's call. */
+  /** Returns the template values for one meeting's call. */
   readonly valuesOf: (meeting: number) => Values;
   readonly signal: AbortSignal;
   readonly readFile: FileReader;
@@ -30,7 +30,8 @@ export interface ProvisionInit {
 
 export interface Provisioner {
   /**
-   * Calls for every meeting; `onDone` as each is made or removed. The answer is the first failure's message, or null.
+   * Makes the call for every meeting, and calls `onDone` after each success. Resolves to the number of failures and the
+   * first one's message.
    */
   readonly callAll: (
     meetings: readonly number[],
@@ -39,7 +40,7 @@ export interface Provisioner {
   readonly close: () => Promise<void>;
 }
 
-/** Calls in flight; a slow API is not asked faster because it is slow. */
+/** Maximum concurrent calls, so that requests do not pile up at a slow API. */
 const CONCURRENT_MAX = 20;
 const TRIES_MAX = 4;
 const RETRY_MS_FIRST = 250;
@@ -50,11 +51,11 @@ type CallOutcome =
 
 const STOPPED: CallOutcome = { problem: 'stopped', isFinal: true, retryAfterMs: 0 };
 
-/** `stopsAtFailure`: making meetings ends with the first that cannot be made; removing goes on. */
+/** `stopsAtFailure` is set for provisioning, which ends at the first failure. Teardown continues. */
 export function createProvisioner(init: ProvisionInit, stopsAtFailure: boolean): Provisioner {
   const { clock, admitTarget, signal, readFile } = init;
   const { method, timeout: timeoutMs, expect, rate, json } = init.call;
-  // An empty `json:` is no body here.
+  // An empty `json:` means no body here.
   const call = compileCall({ ...init.call, json: json ?? undefined }, { method, timeoutMs, expect, quotesAnswers: true, readFile });
   const connectionsMax = CONCURRENT_MAX;
   const shared = { connections: 'shared', connectionsMax, keepAlive: true, link: loadLink(init.call, readFile) } as const;
@@ -114,11 +115,11 @@ async function callOnce(init: ProvisionInit, call: Call, transport: Transport, m
   const values = init.valuesOf(meeting);
   const problems: { readonly cause: string; readonly example: string }[] = [];
   const note = (cause: string, example: string): void => void problems.push({ cause, example });
-  // Each meeting is somebody else's: nothing is left of the call before.
+  // Meetings belong to different users, so no state carries over from the previous call.
   const caller = new Caller(transport, { values, fail: note, broken: note, signal, rng: createRng(meeting) }, createCookieJar());
   const cut = (): void => caller.leaveBy(clock.nowMs());
   signal.addEventListener('abort', cut, { once: true });
-  // A message here is for one meeting, and says which address was called.
+  // Messages concern one meeting, so they name the actual URL.
   const name = init.call.name ?? `${call.method} ${call.url.render(values) ?? init.call.url}`;
   const outcome = await caller.perform({ ...call, name, descriptions: new ResponseDescriptions() }, clock.nowMs());
   signal.removeEventListener('abort', cut);
@@ -129,10 +130,10 @@ async function callOnce(init: ProvisionInit, call: Call, transport: Transport, m
   return { facts: { meeting, values: Object.fromEntries(captured) } };
 }
 
-/** Whether a second try would meet the same: what the scenario says, or what an answer holds, is wrong. */
+/** Returns whether a retry would fail the same way, because the scenario or the response content is wrong. */
 function isFinal(cause: string): boolean {
   const status = /^status-(\d+)$/.exec(cause)?.[1];
-  // A client error will not get better by asking again, except "too many requests" and "request timeout".
+  // Client errors are not retried, except 429 (too many requests) and 408 (request timeout).
   if (status !== undefined) return Number(status) < 500 && status !== '429' && status !== '408';
   return /^(cannot-render$|target-refused$|redirect-refused$|check-failed:|capture-failed:)/.test(cause);
 }

@@ -1,9 +1,8 @@
-// The worker's ramp limiter: hands out moments at which a taken-over endpoint may restart, no denser than the rate that
-// the claim brought. One for all claims of the worker, so that ten claims taken over together do not restart ten times
-// as fast.
+// The worker's ramp limiter: schedules the restarts of taken-over endpoints at no more than the claim's rate. All
+// claims of a worker share one limiter, so that ten claims taken over together do not restart ten times as fast.
 
 export interface RestartLimiter {
-  /** Takes the next moment, in clock time. */
+  /** Reserves and returns the next restart time. */
   readonly take: (ratePerS: number) => number;
 }
 

@@ -1,21 +1,21 @@
-// A group's calls and sessions in one worker, counted from what its endpoints tell: who is in, dropped, was refused or
-// came back, and in which meetings something went wrong or media were poor. What is made of it is in report/impact and
-// report/analysis.
+// Counts a group's calls and connections in one worker, from the events that its endpoints report: connected, dropped,
+// rejected and reconnected, and which meetings had errors or poor media. report/impact and report/analysis evaluate the
+// counts.
 
 import type { SessionEvent } from '../endpoints/endpoint.ts';
 import { type MeetingScore, meetingRows, POOR_BELOW, type ScoredMedia, SESSION_ROW } from '../report/session-rows.ts';
 import type { Recorder, Series } from '../report/stats-types.ts';
 
-/** Of one life. A number: it dropped at this time, and is not back. */
+/** The connection state of one endpoint session. A number is the time at which it dropped, if it has not reconnected. */
 export type SessionState = 'none' | 'up' | number;
 
 export interface Sessions {
   readonly step: (state: SessionState, event: SessionEvent, nowMs: number) => SessionState;
-  /** A life comes to its meeting, or goes. Below zero is no meeting. */
+  /** Records that an endpoint joins (1) or leaves (-1) its meeting. A negative index means no meeting. */
   readonly attend: (meeting: number, by: 1 | -1) => void;
   readonly hit: (meeting: number) => void;
   readonly scored: (meeting: number, media: ScoredMedia, score: number) => void;
-  /** Since the last call. */
+  /** Returns the meeting series since the last call. */
   readonly takeMeetings: () => Series[];
 }
 
@@ -28,7 +28,7 @@ export function createSessions(group: string, recorder: Recorder): Sessions {
   const reconnect = recorder.trend(SESSION_ROW.reconnect);
   const attending = new Map<number, number>();
   const hit = new Set<number>();
-  /** The lowest of each meeting and kind of media. */
+  /** The lowest score per meeting and media kind. */
   const poor = new Map<string, MeetingScore>();
 
   const move = (from: SessionState, to: SessionState): SessionState => {

@@ -1,6 +1,6 @@
-// The worker's first message: parse the scenario exactly as every node did, and prepare its groups' endpoint types. The
-// file was valid when it was submitted; what fails here is a difference between machines (a missing program, an unknown
-// type), so it is said in words.
+// Handles the worker's first message: parses the scenario exactly as every node did, and prepares the endpoint types of
+// its groups. The scenario was valid at submission, so a failure here is a difference between machines (a missing
+// program, an unknown type) and is reported as a readable message.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -68,10 +68,7 @@ export async function setUp(message: Extract<ToWorker, { type: 'setup' }>, parts
   return ok({ scenario: parsed.value, groups, admitTarget });
 }
 
-/**
- * The bundle's files. What a program or a path is on this machine was judged at submission and is seen again when it is
- * used.
- */
+/** Gives the parser access to the bundle's files. Programs and paths were checked at submission, and are checked again when used. */
 function filesIn(folder: string) {
   return {
     read(path: string): Result<Uint8Array> {

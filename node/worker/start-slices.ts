@@ -1,17 +1,18 @@
-// Schedules endpoints that the plan starts at the same instant, as a `step` does. Opening a connection costs a worker about
-// 0.2 ms, so 2,000 cannot start at once, and their wait in the worker would be reported as the target's latency. They get
-// start times a few milliseconds apart instead. That schedule does not depend on the target, so it omits nothing: latency and
-// lateness count from it as from any other. Arrival rates and ramps have distinct start times and are not affected.
+// Staggers endpoints that the plan starts at the same instant, as a `step` does. Opening a connection costs a worker
+// about 0.2 ms, so 2,000 cannot start simultaneously, and their wait in the worker would be reported as the target's
+// latency. They get start times a few milliseconds apart instead. That schedule does not depend on the target, so it
+// causes no coordinated omission, and latency and lateness are measured from it. Arrival rates and ramps have distinct
+// start times and are not affected.
 
 /** This many start without delay, so a small step stays exact. */
 const UNDELAYED = 96;
 export const SLICE_SIZE = 16;
-/** About 1,300 starts a second, which a worker manages with cold code on a shared core. */
+/** About 1,300 starts per second, which a worker manages with cold code on a shared core. */
 const SLICE_MS = 12;
-/** A step takes at most this long. What the worker has not started by then is late, and may taint the run. */
+/** A step takes at most this long. Endpoints that have not started by then are late, and may taint the run. */
 const SPREAD_MS_MAX = 1000;
 
-/** Returns a function that gives the next endpoint of the step at `startMs` (since T0) its delay. One for each worker. */
+/** Returns a function that computes the delay for the next endpoint of the step at `startMs` (since T0). Create one per worker. */
 export function createStartSlicer(): (startMs: number) => number {
   const counts = new Map<number, number>();
   return (startMs) => {

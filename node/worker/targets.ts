@@ -1,11 +1,11 @@
-// P7 in the worker: load goes to what the manifest lists and nowhere else. Patterns are host:port; `*` stands for one
-// label or the rest of a host, or for any port. What cannot be read as host:port is refused: not knowing where load
-// goes is the same as not being invited.
+// Enforces the target allowlist in the worker (P7): load goes only to addresses that the manifest lists. Patterns are
+// host:port, where `*` matches one or more labels of a host, or any port. An address that cannot be parsed as host:port
+// is rejected.
 
 import { hostPortOf } from '../base/host-port.ts';
 import type { Admission } from '../endpoints/endpoint.ts';
 
-/** Thrown to endpoint code that asks for a target outside the manifest. */
+/** Thrown to endpoint code that requests a target outside the manifest. */
 export class TargetRefused extends Error {
   override readonly name = 'TargetRefused';
   readonly code = 'QUILT_TARGET_REFUSED';

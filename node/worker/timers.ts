@@ -1,7 +1,6 @@
-// Absolute due times for everything in a worker, on one timer of the runtime: a binary heap of entries, and one
-// setTimeout for the earliest. A life's start, its stop and its think times cost a small object each, never a timer.
-// How late entries fire is the generator's lateness (P8) and is measured here, because everything that a worker does on
-// schedule passes through.
+// Schedules all of a worker's timers by absolute due time, with a binary heap and a single setTimeout for the earliest
+// entry. A session's start, stop and think times each cost one small object instead of a native timer. All scheduled
+// work passes through here, so this is also where the generator's lateness is measured (P8).
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 
@@ -12,19 +11,19 @@ export interface Timers extends Clock {
 
 export interface TimersInit {
   readonly nowMs: () => number;
-  /** Told how late each entry fired, ms. */
+  /** Receives each entry's lateness in milliseconds. */
   readonly onFired: (lateMs: number) => void;
-  /** An exception in a callback is the callback's owner's; the timers go on. */
+  /** Receives exceptions from callbacks. The other timers continue. */
   readonly onFault: (error: unknown) => void;
 }
 
 /**
- * Sockets get their turn after this many entries or this much time. Most of an entry's work follows in promise callbacks,
- * so a turn of the event loop takes a few times as long.
+ * Sockets are served after this many entries or this much time. Most of an entry's work runs in promise callbacks, so
+ * one event loop iteration takes a few times as long.
  */
 const BATCH_MAX = 500;
 const BATCH_MS_MAX = 3;
-/** setTimeout wraps beyond 24.8 days; waking up once an hour for nothing costs nothing. */
+/** setTimeout overflows beyond 24.8 days, and an idle wakeup once per hour is harmless. */
 const SLEEP_MS_MAX = 3_600_000;
 
 export function createTimers({ nowMs, onFired, onFault }: TimersInit): Timers {
@@ -84,7 +83,8 @@ export function createTimers({ nowMs, onFired, onFault }: TimersInit): Timers {
     if (entry.callback === null) return;
     entry.callback = null;
     cancelled++;
-    // Cancelled entries stay until they surface; when they are most of the heap, it is rebuilt without them.
+    // Canceled entries stay in the heap until they reach the top. Once they are the majority, the heap is rebuilt
+    // without them.
     if (cancelled > 1000 && cancelled > heap.length / 2) {
       cancelled = 0;
       rebuild(heap);
@@ -105,7 +105,7 @@ export function createTimers({ nowMs, onFired, onFault }: TimersInit): Timers {
 
 type Wake = (how: 'due' | 'aborted') => void;
 
-/** Clock.until on top of the heap. One abort listener a signal, however often its endpoint waits. */
+/** Implements Clock.until on the heap, with one abort listener per signal, however often its endpoint waits. */
 function createUntil(nowMs: () => number, at: Timers['at'], cancel: Timers['cancel']): Clock['until'] {
   const waits = new WeakMap<AbortSignal, Set<Wake>>();
   const onAbort = (event: Event): void => {
@@ -158,7 +158,7 @@ function pop(heap: TimerEntry[]): void {
   if (heap.length > 0) sink(heap, 0, last);
 }
 
-/** Puts `entry` where it belongs at or below `index`. */
+/** Sifts `entry` down from position `from`. */
 function sink(heap: TimerEntry[], from: number, entry: TimerEntry): void {
   let index = from;
   for (;;) {

@@ -1,5 +1,6 @@
-// Faults on the callers' side in one worker. It begins and ends them by its own timers, so that none outlasts its time
-// when the node hangs, and says which of them hold for an endpoint, also for one that starts meanwhile.
+// Applies client-side faults in one worker. It starts and ends them on its own timers, so that none outlasts its
+// duration if the node hangs. It also determines which faults affect an endpoint, including one that starts during a
+// fault.
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 import type { Impairment } from '../plan/impairment.ts';
@@ -10,7 +11,7 @@ import type { TimedTrouble } from './protocol.ts';
 
 export interface Troubles {
   readonly add: (trouble: TimedTrouble) => void;
-  /** Also one that has not begun. */
+  /** Ends a fault, or cancels one that has not begun. */
   readonly end: (id: string) => void;
   readonly impairmentsOf: (life: EndpointLife) => Impairment[];
 }
@@ -24,7 +25,7 @@ export interface TroublesInit {
 
 interface Known {
   readonly meets: (life: EndpointLife) => boolean;
-  /** Null before its time. */
+  /** Null until the fault begins. */
   impairment: Impairment | null;
   timer: TimerEntry;
 }

@@ -1,7 +1,6 @@
-// Entry of a worker process, forked by its node with an IPC channel. It puts the parts together and owns the process:
-// it lives as long as the channel does. A worker whose node is gone has nobody to report to and nobody to stop it, so
-// it exits at once and lets the kernel close its sockets; endpoints' own processes die with it by their parent-death
-// signal.
+// Entry point of a worker process, which its node starts with an IPC channel. The process lives only as long as the
+// channel: without its node, nothing could receive its reports or stop it, so it exits immediately and the kernel
+// closes its sockets. Processes started by endpoints die with it through their parent-death signal.
 
 import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { loadEndpointTypes, loadNamedEndpointTypes } from '../runtime/registry.ts';
@@ -12,7 +11,7 @@ const host = createWorkerHost({
   wallNowMs,
   nowMs: monotonicNowMs,
   send(message: FromWorker) {
-    // A closed channel ends the process by 'disconnect'; until then a failed send has nobody to be told to.
+    // A closed channel ends the process through 'disconnect'. Until then, a failed send cannot be reported anywhere.
     if (process.connected) process.send?.(message, undefined, undefined, () => {});
   },
   loadTypes: (names) => (names === undefined ? loadEndpointTypes() : loadNamedEndpointTypes(names)),
@@ -21,8 +20,7 @@ const host = createWorkerHost({
 
 process.on('message', (message) => host.handle(message as ToWorker));
 process.on('disconnect', () => process.exit(0));
-// The terminal's Ctrl-C reaches the whole process group; when load ends is the node's decision, and its end ends this
-// process.
+// Ctrl-C reaches the whole process group. The node decides when load ends, and its exit ends this process.
 process.on('SIGINT', () => {});
 process.on('SIGTERM', () => {});
 process.on('uncaughtException', (error) => host.fault(error));
