@@ -1,7 +1,7 @@
-// A worker's statistics: endpoints record into it, once a second the worker takes everything since the last time (a
-// delta) and starts anew. Resolving a series costs a lookup and is done once; recording through what it returns costs
-// 12 to 25 ns. Everything is bounded: series a worker, causes a group, characters an example; what overflows is still
-// counted, under {overflow:true} or the cause "other", and shown.
+// A worker's metric recorder. Endpoints record into it, and once per second the worker takes the delta since the last
+// snapshot. A series is resolved once, and recording through its handle costs 12 to 25 ns. The numbers of series and
+// error causes and the length of examples are limited; overflow is still counted, under {overflow:true} or the cause
+// "other", and reported.
 
 import { boundedFields, type ErrorFields } from '../base/error-fields.ts';
 import { METRIC } from './builtin-metrics.ts';
@@ -11,13 +11,13 @@ import type { ErrorCount, MetricDeclaration, MetricKind, Recorder, Series, Serie
 
 export const STATISTICS_BOUNDS = {
   /**
-   * Distinct series a worker. A trend takes 2 to 10 kB here and a few hundred bytes in each window: more would flood
-   * the coordinator.
+   * Maximum number of series per worker. A trend takes 2 to 10 kB here and a few hundred bytes in each window, so more
+   * would flood the coordinator.
    */
   seriesMax: 2000,
-  /** Series named {overflow:true}, one a metric and group; beyond them samples are only counted. */
+  /** Maximum number of {overflow:true} series, one per metric and group. Beyond that, samples are only counted. */
   overflowSeriesMax: 256,
-  /** Distinct causes a group and second. */
+  /** Maximum number of distinct causes per group and second. */
   causesMax: 50,
   exampleLengthMax: 200,
 } as const;
@@ -30,21 +30,18 @@ export interface StatisticsBounds {
 }
 
 export interface Statistics extends Recorder {
-  /** Tells units, before anything is recorded: a trend that is not declared is taken for times. */
+  /** Declares the metrics' units, before anything is recorded. An undeclared trend is assumed to hold durations. */
   readonly declare: (metrics: readonly MetricDeclaration[]) => void;
-  /** A recorder that puts these tags on everything, e.g. { group: 'viewers' }; tags given later win. */
+  /** Returns a recorder that adds these tags to every series, e.g. { group: 'viewers' }. Tags given later take precedence. */
   readonly tagged: (tags: Tags) => Recorder;
   /** Counts an error under its group, side and short stable cause. */
   readonly error: (side: ErrorCount['side'], group: string, cause: string, example: string, fields?: ErrorFields) => void;
-  /**
-   * Everything since the last snapshot; trends, counters, rates and errors start again from nothing, gauges keep their
-   * level.
-   */
+  /** Returns everything since the last snapshot. Trends, counters, rates and errors are reset, and gauges keep their value. */
   readonly snapshot: () => { series: Series[]; errors: ErrorCount[] };
   readonly seriesCount: () => number;
 }
 
-/** The state behind one series: all four shapes are mutable and private to this file. */
+/** The mutable state of one series, private to this file. */
 type Cell =
   | { readonly kind: 'trend'; readonly metric: string; readonly tags: Tags; readonly histogram: Histogram; outOfRange: number }
   | { readonly kind: 'counter'; readonly metric: string; readonly tags: Tags; sum: number }
@@ -56,7 +53,7 @@ interface Store {
   readonly bounds: StatisticsBounds;
   readonly cells: Map<string, Cell>;
   readonly overflowCells: Map<string, Cell>;
-  /** Trends of shares, sizes and the like. */
+  /** Trends that are not durations, such as ratios and sizes. */
   readonly untimed: Set<string>;
   readonly errors: Map<string, Map<string, { -readonly [K in keyof ErrorCount]: ErrorCount[K] }>>;
   overflowed: number;
@@ -77,8 +74,8 @@ function createCell(kind: MetricKind, metric: string, tags: Tags): Cell {
 }
 
 /**
- * The cell of a series, made on first use; `isOverflow` when the bound sent it to {overflow:true}, null when even those
- * are used up.
+ * Returns the cell of a series, creating it on first use. `isOverflow` means that the limit redirected it to
+ * {overflow:true}, and `cell` is null if those are exhausted too.
  */
 function resolve(store: Store, kind: MetricKind, metric: string, tags: Tags): { cell: Cell | null; isOverflow: boolean } {
   const key = `${kind}:${seriesKey(metric, tags)}`;
@@ -148,7 +145,7 @@ function counted<T>(store: Store, perform: (value: T) => void): (value: T) => vo
   };
 }
 
-/** The cell's content since the last call, or null when there is none; starts it again. */
+/** Returns the cell's data since the last call, or null if there is none, and resets the cell. */
 function take(cell: Cell): SeriesData | null {
   switch (cell.kind) {
     case 'trend': {
@@ -214,7 +211,7 @@ function takeAll(store: Store): { series: Series[]; errors: ErrorCount[] } {
       if (data !== null) series.push({ metric: cell.metric, tags: cell.tags, data });
     }
   }
-  // The recorder's own complaints: written past the bounds, since they are what tells that a bound was met.
+  // The recorder's overflow counters bypass the limits, because they report that a limit was reached.
   const own: [string, number][] = [
     [METRIC.outOfRange, outOfRange],
     [METRIC.seriesOverflow, store.overflowed],
@@ -237,7 +234,7 @@ function recorderOf(store: Store, base: Tags): Recorder {
   };
 }
 
-/** One a worker. Handles stay valid over snapshots. */
+/** Creates a worker's recorder. Series handles remain valid across snapshots. */
 export function createStatistics(bounds: Partial<StatisticsBounds> = {}): Statistics {
   const store: Store = {
     bounds: { ...STATISTICS_BOUNDS, ...bounds },

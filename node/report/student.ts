@@ -1,10 +1,10 @@
-// Student's t distribution for whole degrees of freedom, by its finite series (Abramowitz and Stegun, 26.7.3 and 26.7.4).
-// Tails are taken from one, so below 1e-12 they only say "very small".
+// Student's t distribution for integer degrees of freedom, computed by its finite series (Abramowitz and Stegun, 26.7.3
+// and 26.7.4). Tail probabilities are computed as one minus the series, so values below 1e-12 are imprecise.
 
-/** With so many degrees of freedom, t is the normal distribution to within half a per cent. */
+/** With this many degrees of freedom, the t distribution is within 0.5% of the normal distribution. */
 export const NORMAL_DEGREES = 1000;
 
-/** The chance of a t farther from zero than this one, on either side. */
+/** Returns the two-tailed p-value of `t`. */
 export function studentTails(t: number, freedom: number): number {
   const angle = Math.atan(Math.abs(t) / Math.sqrt(freedom));
   const cosine = Math.cos(angle);
@@ -17,7 +17,10 @@ export function studentTails(t: number, freedom: number): number {
   return Math.max(0, 1 - (freedom % 2 === 0 ? series : (2 / Math.PI) * (angle + series)));
 }
 
-/** The t whose two tails are `risk`. It is searched by its angle, which has bounds where t has none. */
+/**
+ * Returns the critical value for the two-tailed significance level `alpha`. The bisection runs on the angle, which is
+ * bounded whereas t is not.
+ */
 export function studentT(risk: number, freedom: number): number {
   let [low, high] = [0, Math.PI / 2];
   while (high - low > 1e-14) {

@@ -1,6 +1,5 @@
-// Adds to a finished summary what became of the artifacts. Apart from the judgement, because the verdict is what the
-// swarm seals, and only after that do the last files reach the store: what is missing there is a note beside the
-// verdict and never changes it.
+// Adds the artifact upload status to a finished summary. The last files reach the store only after the swarm has sealed
+// the verdict, so missing artifacts add a note and never change the verdict.
 
 import type { ArtifactsSummary, Reason, Summary } from './summary-types.ts';
 import { plural } from './units.ts';

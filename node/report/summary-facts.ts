@@ -1,6 +1,5 @@
-// What the summary needs beside the statistics: facts about the run that the runtime reads from the log's view, the
-// scenario and the plan. Times named swarmMs are the coordinator's clock; the summary turns them into milliseconds from
-// T0.
+// The run metadata that a summary needs besides the statistics. The runtime derives it from the log, the scenario and
+// the plan. Times named swarmMs are on the coordinator's clock, and the summary converts them to milliseconds since T0.
 
 import type { MissingWindows } from '../core/events.ts';
 import type { EndReason, NodeId, NodeLossPolicy } from '../core/messages.ts';
@@ -15,11 +14,11 @@ import type { Threshold } from './threshold-syntax.ts';
 export interface GroupFacts {
   readonly group: string;
   readonly type: string;
-  /** Endpoint lives due from T0 to the end of the load (the whole plan for a completed run), under scale orders. */
+  /** Endpoint sessions scheduled from T0 to the end of the load (the whole plan for a completed run), after scale commands. */
   readonly livesDue: number;
-  /** Of these, in shards that no window tells of. */
+  /** The scheduled sessions in shards for which no window was received. */
   readonly livesUnseen?: number;
-  /** Of those due, the ones that were to start on a node while a fault had removed it. */
+  /** The scheduled sessions that were to start on a node while a fault had removed it. */
   readonly livesLostOnPurpose?: number;
   /** Highest planned number of active endpoints up to the end. */
   readonly activePeakPlanned: number;
@@ -27,7 +26,7 @@ export interface GroupFacts {
 
 export interface NodeFacts {
   readonly node: NodeId;
-  /** Short name for people. */
+  /** Short display name. */
   readonly name: string;
   readonly role: 'load' | 'witness';
   readonly isScout?: true;
@@ -36,9 +35,9 @@ export interface NodeFacts {
   readonly isVoter?: true;
   readonly labels: Tags;
   readonly cores: number;
-  /** From its done entry; 0 when it never said. */
+  /** Last window number from the node's done entry, or 0 if there is none. */
   readonly windowLast: number;
-  /** Swarm time of its `down`, for lost nodes: bounds the length of the gap it left. */
+  /** For a lost node, the swarm time of its `down`, which limits the length of its gap. */
   readonly lostAtSwarmMs?: number | null;
 }
 
@@ -55,25 +54,25 @@ export interface SummaryFacts {
   readonly planHash: string;
   readonly tags: Tags;
   readonly startedWallMs: number | null;
-  /** T0 and the end of the load, in swarm time; null when the run never started. */
+  /** T0 and the end of the load, in swarm time. Null if the run never started. */
   readonly t0SwarmMs: number | null;
   readonly endSwarmMs: number | null;
   readonly plannedDurationMs: number;
   readonly end: EndReason;
   readonly endMessage: string;
-  /** Of a run that ended as `unplaceable`. */
+  /** Set if the run ended as `unplaceable`. */
   readonly endCause?: Reason['cause'];
   readonly onNodeLoss: NodeLossPolicy;
   readonly groups: readonly GroupFacts[];
   readonly meetingsPlanned: number;
   readonly meetingsProvisioned: number;
-  /** Planned active endpoints at evenly spaced moments from T0 (planned.ts, `curve`); empty is allowed. */
+  /** Planned active endpoints at evenly spaced times from T0 (`curve` in planned.ts). May be empty. */
   readonly plannedCurve: {
     readonly stepMs: number;
     readonly total: readonly number[];
     readonly groups?: readonly { readonly name: string; readonly active: readonly number[] }[];
   };
-  /** Metrics by endpoint type used in the run; built-in metrics are added by the summary. */
+  /** Metrics of each endpoint type used in the run. The summary adds the built-in metrics. */
   readonly types: readonly TypeMetrics[];
   readonly thresholds: readonly Threshold[];
   readonly nodes: readonly NodeFacts[];
@@ -82,34 +81,29 @@ export interface SummaryFacts {
   readonly contractBreaks: number;
   readonly teardownFailures: number;
   readonly faultsNotReverted: number;
-  /** By their times, those that never came last; left out by runs without faults. */
+  /** Fault injections in time order, with those that never started last. Absent in runs without faults. */
   readonly plays?: readonly Play[];
   readonly startSkewMsP99: number | null;
-  /** Of the node that made this report without a coordinator; left out in the report of the whole swarm. */
+  /** Name of the node that made this report without a coordinator. Absent in a report of the whole swarm. */
   readonly madeAloneBy?: string;
-  /** A claim had another winner than was assumed (P3), and the run was too large to fold its windows again. */
+  /** A claim had a different winner than was assumed, and the run was too large to aggregate its windows again. */
   readonly hasMisjudgedClaims?: true;
-  /** In its place, where a report has put together the windows of several such nodes: their names. */
+  /** Replaces `madeAloneBy` if the report combines the windows of several such nodes, and lists their names. */
   readonly piecedFrom?: readonly string[];
-  /** By operators, in the order of their times; left out by runs before verdicts told them. */
+  /** Operators' scale commands, in time order. Absent in runs of older versions. */
   readonly orders?: readonly ScaleOrder[];
-  /** Null = no limit; left out by runs before there was one. */
+  /** Null means no limit. Absent in runs of older versions. */
   readonly costUsdMax?: number | null;
   readonly files: readonly FileSummary[];
 }
 
-/**
- * facts.json: with it and the stored windows, the summary can be made again by anybody (P6). Plain data; JSON keeps all
- * of it.
- */
+/** The contents of facts.json, as plain JSON data. With the stored windows, it is enough to rebuild the summary. */
 export interface SavedFacts {
   readonly factsVersion: 1;
   readonly facts: SummaryFacts;
-  /**
-   * Claims whose samples did not count, as `claimId node`: who won is read from the log, which `report` need not fold.
-   */
+  /** Claims whose samples do not count, as `claimId node`. They are stored so that `report` need not replay the log to find the winners. */
   readonly claimsLost: readonly string[];
-  /** Known only after the report was written: the last node had to upload first. */
+  /** Known only after the report is written, because the last node must upload first. */
   readonly artifacts?: ArtifactsSummary;
 }
 

@@ -1,4 +1,4 @@
-// The hosts that scouts watched, as the summary and the timeline tell them.
+// Builds the summary and timeline data for the hosts that scouts monitored.
 
 import { HEARD, type HostTracks, meanOfTrack, secondsHeard, sortedTracks } from './host-tracks.ts';
 import type { HostColumn, HostSummary } from './impact/types.ts';
@@ -6,7 +6,7 @@ import type { SummaryFacts } from './summary-facts.ts';
 
 const CHARTED =
   /^(host_(cpu|memory|pressure|cgroup_(cpu|memory)|net_(in|out)|disk_(busy|used)|exporter_(value|count)|tcp_retransmits|udp_drops|log_lines)|process_(cpu|memory|count))$/;
-/** More lines than these cannot be told apart, and a console is sent all of them. */
+/** More chart lines than this are unreadable, and all of them are sent to the console. */
 const HOSTS_CHARTED_MAX = 24;
 
 export function hostsSummary(all: HostTracks, { t0SwarmMs, endSwarmMs, nodes }: SummaryFacts): HostSummary[] {
@@ -26,7 +26,7 @@ export function hostsSummary(all: HostTracks, { t0SwarmMs, endSwarmMs, nodes }: 
   });
 }
 
-/** At these points of the load's timeline. */
+/** Returns the host metrics at these points of the load's timeline. */
 export function hostColumns(all: HostTracks, keys: readonly number[], stepMs: number): HostColumn[] {
   const charted = sortedTracks(all).filter(({ metric }) => CHARTED.test(metric));
   const byHost = [...Map.groupBy(charted, ({ host }) => host).values()];

@@ -1,6 +1,6 @@
-// Results by category: one category for each endpoint type, then the endpoints themselves, checks, and whatever else
-// was recorded. Each metric is shown as a whole and, when several groups recorded it, by group. What is declared comes
-// first and in its declared order.
+// Groups a summary's metrics into categories: one per endpoint type, followed by endpoints, checks, traffic and all
+// other metrics. Each metric is shown in total, and also by group if several groups recorded it. Declared metrics come
+// first, in their declared order.
 
 import type { Aggregate, SeriesFold } from './aggregate.ts';
 import { type Selected, select } from './aggregate-read.ts';
@@ -12,7 +12,7 @@ import type { MetricDeclaration, Tags, TypeMetrics } from './stats-types.ts';
 import type { CategorySummary, MetricSummary, MetricValues } from './summary-types.ts';
 
 const ENDPOINT_METRICS: readonly string[] = [METRIC.joinDuration, METRIC.startLateness, METRIC.swarmTimeError];
-/** Shown under load, errors, integrity or spending instead. */
+/** These metrics are shown under load, errors, integrity or spending instead. */
 export const HIDDEN: readonly string[] = [
   METRIC.active,
   METRIC.planned,
@@ -27,7 +27,7 @@ export const HIDDEN: readonly string[] = [
   METRIC.costPerHour,
 ];
 
-/** Figures of a selection; null when nothing was recorded. */
+/** Returns the statistics of a selection, or null if nothing was recorded. */
 export function valuesOf(selected: Selected | null, durationMs: number, hasLow = false): MetricValues | null {
   if (selected === null) return null;
   const seconds = Math.max(durationMs / 1000, 0.001);
@@ -59,7 +59,7 @@ export function valuesOf(selected: Selected | null, durationMs: number, hasLow =
   }
 }
 
-/** Groups by metric, found in one pass over the series. */
+/** Returns the groups that recorded each metric, in one pass over the series. */
 function groupsByMetric(aggregate: Aggregate): Map<string, Set<string>> {
   const found = new Map<string, Set<string>>();
   for (const { metric, tags } of aggregate.series.values()) {
@@ -91,8 +91,8 @@ function metricSummary(
 }
 
 /**
- * Sound and video by themselves, where there were both: a bit rate of the two together is neither's. Of WebRTC only, as
- * readers of released summaries find each metric of a call once.
+ * Adds separate audio and video rows if both were recorded, because a combined bitrate describes neither. This applies
+ * only to WebRTC, because consumers of released summaries expect each call metric once.
  */
 function mediaSummaries(aggregate: Aggregate, declared: MetricDeclaration, durationMs: number): MetricSummary[] {
   if (!declared.name.startsWith('webrtc_') || declared.kind === 'counter' || !declared.tags?.includes('media')) return [];
@@ -100,7 +100,7 @@ function mediaSummaries(aggregate: Aggregate, declared: MetricDeclaration, durat
   return both.length === 2 ? both : [];
 }
 
-/** checks by name: each is a line of its own, the failing ones are what a reader looks for. */
+/** One row per check, so that a reader can find the failing ones. */
 function checkSummaries(aggregate: Aggregate, durationMs: number): MetricSummary[] {
   const names = new Set<string>();
   for (const { metric, tags } of aggregate.series.values()) if (metric === METRIC.checks && tags.check !== undefined) names.add(tags.check);
@@ -136,9 +136,9 @@ export function categoriesOf(aggregate: Aggregate, types: readonly TypeMetrics[]
   };
   const builtin = (names: readonly string[]): MetricDeclaration[] => BUILTIN_METRICS.filter(({ name }) => names.includes(name));
 
-  // An endpoint type may declare a built-in metric again (checks, data_sent): it still has its place here, not there.
+  // A built-in metric (checks, data_sent) stays in its own category even if an endpoint type declares it again.
   const reserved = new Set(BUILTIN_METRICS.map(({ name }) => name));
-  // What two types share stands under the one that it is named after.
+  // A metric that two types share is listed under the type that it is named after.
   const homeOf = (name: string): string | undefined =>
     types.find(({ type, metrics }) => name.startsWith(`${type}_`) && metrics.some((metric) => metric.name === name))?.type;
   for (const { type, metrics } of types)

@@ -1,4 +1,4 @@
-// From what was folded by vendor and region (places.ts) to the part of the summary that shows it.
+// Builds the part of the summary that breaks results down by provider and region, from the aggregates of locations.ts.
 
 import { NO_LABEL, OTHER, PLACE_LABELS, type Places } from './places.ts';
 import type { TypeMetrics } from './stats-types.ts';
@@ -6,10 +6,10 @@ import type { NodeFacts } from './summary-facts.ts';
 import { valuesOf } from './summary-metrics.ts';
 import type { PlaceSummary } from './summary-types.ts';
 
-/** Whose value is beyond the bound is among the others. */
+/** A label value beyond the limit is grouped under "other". */
 const valueIn = (values: ReadonlySet<string>, value: string = NO_LABEL): string => (values.has(value) ? value : OTHER);
 
-/** In the order of labels and values. Labels that all nodes share say nothing and are left out. */
+/** Sorted by label and value. A label with the same value on all nodes is omitted. */
 export function placesSummary(
   places: Places,
   nodes: readonly NodeFacts[],

@@ -1,5 +1,6 @@
-// What a summary says of WebRTC beyond its metrics: the worst pairs, and whether light participants measured what real
-// browsers did in the same run. All groups of a type are taken together. A difference is a remark and decides no verdict.
+// The WebRTC part of a summary: the worst pairs, and whether protocol-level participants measured the same as real
+// browsers in the same run. All groups of a type are combined. A difference produces a note and does not affect the
+// verdict.
 
 import type { Aggregate } from './aggregate.ts';
 import { createHistogram, merge, valueAtPercentile } from './histogram.ts';
@@ -7,7 +8,7 @@ import type { MetricUnit } from './stats-types.ts';
 import type { GroupFacts } from './summary-facts.ts';
 import type { BesideBrowsers, WebrtcSummary } from './summary-types.ts';
 
-/** They may differ by `by`, or by this `share` of the browsers' figure if that is more. */
+/** Allowed difference: `absolute`, or the `relative` fraction of the browsers' value if that is larger. */
 const BOUNDS: readonly { metric: string; unit: MetricUnit; by: number; share: number }[] = [
   { metric: 'webrtc_mos', unit: 'mos', by: 0.3, share: 0 },
   { metric: 'webrtc_video_score', unit: 'mos', by: 0.5, share: 0 },
@@ -18,10 +19,10 @@ const BOUNDS: readonly { metric: string; unit: MetricUnit; by: number; share: nu
   { metric: 'webrtc_rtt', unit: 'ms', by: 20, share: 0.5 },
   { metric: 'webrtc_first_key_frame', unit: 'ms', by: 500, share: 0.5 },
 ];
-/** The median of fewer is chance. */
+/** The median of fewer samples is mostly noise. */
 const SAMPLES_MIN = 3;
 
-/** The median of a trend, the share of a rate. */
+/** Returns the median of a trend, or the value of a rate. */
 function figureOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<string | undefined>): number | null {
   const histogram = createHistogram();
   let pass = 0;
@@ -37,7 +38,7 @@ function figureOf(aggregate: Aggregate, metric: string, groups: ReadonlySet<stri
   return histogram.count < SAMPLES_MIN ? null : valueAtPercentile(histogram, 50);
 }
 
-/** Null where there is nothing to say. */
+/** Returns null if there is nothing to report. */
 export function webrtcSummary(aggregate: Aggregate, groups: readonly Pick<GroupFacts, 'group' | 'type'>[]): WebrtcSummary | null {
   const groupsOf = (wanted: string): Set<string> => new Set(groups.filter(({ type }) => type === wanted).map(({ group }) => group));
   const besideBrowsers = BOUNDS.flatMap(({ metric, unit, by, share }): BesideBrowsers[] => {

@@ -1,6 +1,6 @@
-// From the aggregate and the facts of the run to its summary: selection and arithmetic, no judgement of its own
-// (verdict.ts) and no layout (tools/scoreboard). The same windows and facts give the same summary, whoever computes it
-// and whenever: `report` rebuilds it from a run folder.
+// Builds a run's summary from the aggregate and the run's metadata. It only selects and computes: verdict.ts decides
+// the verdict, and the Scoreboard does the layout. The result is deterministic for the same windows and metadata, so
+// `report` can rebuild it from a run folder.
 
 import type { NodeId } from '../core/messages.ts';
 import type { Aggregate } from './aggregate.ts';
@@ -37,9 +37,9 @@ import { commonestTaintCause } from './taint-causes.ts';
 import { evaluateThresholds } from './threshold-eval.ts';
 import { type GroupVerdictFacts, judge } from './verdict.ts';
 
-/** Moments in the small picture of the load. */
+/** Number of samples in the small load chart. */
 const CURVE_SAMPLES = 60;
-/** Causes listed; the totals count all. */
+/** Maximum number of causes listed. The totals include all causes. */
 const CAUSES_SHOWN = 100;
 
 const durationOf = ({ t0SwarmMs, endSwarmMs }: SummaryFacts): number =>
@@ -65,7 +65,8 @@ function groupSummary(aggregate: Aggregate, { livesUnseen: _, livesLostOnPurpose
 function loadSummary(aggregate: Aggregate, facts: SummaryFacts): LoadSummary {
   const groups = facts.groups.map((group) => groupSummary(aggregate, group));
   const sum = (field: 'livesDue' | 'started' | 'finished' | 'failed'): number => groups.reduce((total, group) => total + group[field], 0);
-  // Up to the end, as for the groups: what a run that was cut short never came to was not planned for it.
+  // As for the groups, only the plan up to the end counts, so a run that stopped early is not compared with load that
+  // it never reached.
   const { total: curve, stepMs } = facts.plannedCurve;
   const planned = facts.t0SwarmMs === null || stepMs === 0 ? [] : curve.slice(0, Math.floor(durationOf(facts) / stepMs) + 1);
   const peaks = groups.map(({ activePeakPlanned }) => activePeakPlanned);
@@ -89,7 +90,7 @@ function loadSummary(aggregate: Aggregate, facts: SummaryFacts): LoadSummary {
   };
 }
 
-/** Planned and delivered at the same moments over the planned length of the run. */
+/** Samples the planned and the delivered load at the same times over the run's planned duration. */
 function loadCurve(aggregate: Aggregate, facts: SummaryFacts): LoadSummary['curve'] {
   const { timeline } = aggregate;
   const lengthMs = Math.max(durationOf(facts), facts.plannedDurationMs);
@@ -182,7 +183,7 @@ function eventsOf({ mishaps }: Aggregate, facts: SummaryFacts, thresholds: reado
 interface GroupGaps extends Pick<GroupVerdictFacts, 'missing' | 'outages'> {
   readonly livesUnseen: number;
   readonly livesLostOnPurpose: number;
-  /** With what faults took on purpose. */
+  /** Includes the load that faults removed deliberately. */
   readonly missingShare: number;
 }
 
@@ -212,7 +213,7 @@ function groupVerdictFacts(
   };
 }
 
-/** Seconds missing from nodes that survived (a broken promise) and from what died (a gap that is shown). */
+/** Counts the seconds missing from surviving nodes (a broken guarantee) and from lost nodes or workers (a reported gap). */
 function missingOf(gaps: readonly Gap[], lost: ReadonlySet<NodeId>): { windowsMissing: number; lostSeconds: number | null } {
   let windowsMissing = 0;
   let lostSeconds: number | null = 0;
@@ -225,7 +226,7 @@ function missingOf(gaps: readonly Gap[], lost: ReadonlySet<NodeId>): { windowsMi
 
 function loadGaps(aggregate: Aggregate, facts: SummaryFacts): Gap[] {
   const windowLast = Object.fromEntries(facts.nodes.map(({ node, windowLast }) => [node, windowLast]));
-  // Nobody heard a lost node after its `down`, or at the latest after the end.
+  // A lost node sent nothing after its `down`, or at the latest after the end of the run.
   const lostAtSwarmMs = new Map<NodeId, number>();
   for (const { node, state, lostAtSwarmMs: atMs } of facts.nodes) {
     const latestMs = atMs ?? facts.endSwarmMs;
@@ -233,7 +234,7 @@ function loadGaps(aggregate: Aggregate, facts: SummaryFacts): Gap[] {
   }
   const roles = new Map(facts.nodes.map(({ node, role }) => [node, role]));
   const reported = new Set(facts.missing.map(({ node }) => node));
-  // Only nodes with load measure something. The coordinator does not wait for a joiner that came too late to get any.
+  // Only nodes with load record measurements. The coordinator does not wait for a node that joined too late to get any.
   const hasLoad = (node: NodeId): boolean => {
     const fold = aggregate.nodes.get(node);
     if (fold?.isScout === true) return false;
@@ -261,7 +262,7 @@ function runSummary(facts: SummaryFacts): Summary['run'] {
   };
 }
 
-/** `hasClockFlaws`: whoever read the windows found some at a wrong time. */
+/** `hasClockProblems` means that some windows were found to have invalid times. */
 export function summarize(aggregate: Aggregate, facts: SummaryFacts, hasClockFlaws = false): Summary {
   const durationMs = durationOf(facts);
   const metrics = [...facts.types.flatMap((type) => type.metrics), ...BUILTIN_METRICS];

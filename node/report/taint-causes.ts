@@ -1,5 +1,5 @@
-// Why a run is tainted or short of load, and what to do about it. A node adds the cause that it measured to the reasons of
-// each tainted window (runtime/taint-cause.ts); the verdict takes the most frequent one, and the advice follows from it.
+// The causes of a tainted run or of missing load, with advice for each. A node adds the cause that it measured to the
+// reasons of each tainted window (taint-cause.ts), and the verdict gives the advice for the most frequent one.
 
 import { LOST_PART } from './lost-parts.ts';
 

@@ -1,8 +1,9 @@
-// Thresholds against the aggregate. Percentiles come from the merged histogram of everything the selector matches,
-// never from an average of parts. No samples: a trend, rate or gauge without any fails at the end, because a run that
-// measured nothing proved nothing (k6 takes an empty trend as 0 and lets `p(95)<200` pass); a counter without samples
-// is 0, which is what nothing counted means. While the run lasts, no samples is no verdict: it never aborts. `rate` of
-// a counter is its sum a second of the run, as in k6.
+// Evaluates thresholds against the aggregate. Percentiles come from the merged histogram of all matching series, never
+// from an average, and a counter's `rate` is its sum per second of the run, as in k6.
+//
+// A trend, rate or gauge without samples fails at the end, because a run that measured nothing proves nothing (k6
+// treats an empty trend as 0 and lets `p(95)<200` pass). A counter without samples is 0. Missing samples never abort a
+// run in progress.
 
 import { unreachable } from '../base/assert.ts';
 import type { Aggregate } from './aggregate.ts';
@@ -19,14 +20,14 @@ import type { ThresholdResult } from './summary-types.ts';
 import { type Aggregation, holds, type Threshold } from './threshold-syntax.ts';
 
 export interface EvaluationFacts {
-  /** Time since T0 that the load has run. */
+  /** Time for which the load has run since T0. */
   readonly elapsedMs: number;
   readonly metrics: readonly MetricDeclaration[];
-  /** What faults did; left out while the run lasts. */
+  /** The measured impact of faults. Omitted while the run is in progress. */
   readonly measured?: readonly Measured[];
 }
 
-/** A scenario's own metric of such a name comes first. */
+/** A scenario's metric with the same name takes precedence. */
 const OTHER_METRICS = new Map([...FAULT_METRICS, ...HOST_METRICS].map((each) => [each.name, each]));
 
 function trendValue(selected: Extract<Selected, { kind: 'trend' }>, aggregation: Aggregation): number | null {
@@ -50,7 +51,7 @@ function trendValue(selected: Extract<Selected, { kind: 'trend' }>, aggregation:
   }
 }
 
-/** The number an aggregation asks for; null = no samples (or a combination that validation refuses before a run). */
+/** Returns the value of an aggregation. Returns null without samples, or for a combination that validation rejects before the run. */
 export function observe(selected: Selected | null, aggregation: Aggregation, elapsedMs: number): number | null {
   if (selected === null) return null;
   switch (selected.kind) {
@@ -90,7 +91,7 @@ function evaluateOne(aggregate: Aggregate, threshold: Threshold, facts: Evaluati
     nodeLabels === undefined
       ? select(aggregate, metric, tags, recordedNames(metric, facts.metrics))
       : selectFolds(aggregate, labeled ? [labeled] : []);
-  // Where no scout counted, nobody knows that it was nothing.
+  // Without scout data, a host counter is unknown, not zero.
   const isZero = declared?.kind === 'counter' && (aggregate.hosts !== null || !HOST_METRICS.includes(declared));
   return resultOf(threshold, declared, found ?? (isZero ? { kind: 'counter', sum: 0 } : null), facts);
 }
@@ -122,17 +123,17 @@ function unitOf(declared: MetricDeclaration | undefined, aggregation: Aggregatio
   return aggregation.name === 'count' && declared?.kind === 'trend' ? 'count' : (declared?.unit ?? 'count');
 }
 
-/** All thresholds, in the scenario's order. */
+/** Evaluates all thresholds, in the scenario's order. */
 export function evaluateThresholds(aggregate: Aggregate, thresholds: readonly Threshold[], facts: EvaluationFacts): ThresholdResult[] {
   return thresholds.map((threshold) => evaluateOne(aggregate, threshold, facts));
 }
 
-/** A figure that only grows is below its least until it is reached: that is no failure before the end. */
+/** A value that only grows may still reach its lower limit, so it does not fail before the end. */
 function mayYetBeMet({ aggregation }: Threshold, { state, observed, limit }: ThresholdResult): boolean {
   return state === 'fail' && (aggregation.name === 'count' || aggregation.name === 'max') && observed !== null && observed < limit;
 }
 
-/** While the load runs: those of which something can be said by now. */
+/** Returns the results that can already be decided while the load is running. */
 export function evaluateSettled(aggregate: Aggregate, thresholds: readonly Threshold[], facts: EvaluationFacts): ThresholdResult[] {
   return thresholds.flatMap((threshold) => {
     const result = evaluateOne(aggregate, threshold, facts);
@@ -141,8 +142,8 @@ export function evaluateSettled(aggregate: Aggregate, thresholds: readonly Thres
 }
 
 /**
- * The first threshold that ends the run now: crossed, abortOnFail, and past its delay. Asked by the coordinator once a
- * second.
+ * Returns the first threshold that aborts the run: it is crossed, has abortOnFail, and its delay has passed. The
+ * coordinator calls this once per second.
  */
 export function abortingThreshold(aggregate: Aggregate, thresholds: readonly Threshold[], facts: EvaluationFacts): ThresholdResult | null {
   const due = thresholds.filter(({ abortOnFail, delayAbortEvalMs }) => abortOnFail && facts.elapsedMs >= delayAbortEvalMs);

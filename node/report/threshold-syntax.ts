@@ -1,7 +1,7 @@
-// The threshold language, k6's: `metric{tag:value}` on the left, `p(95)<200` on the right. Which aggregations a metric
-// allows follows from its kind: trend avg min max med p(N) count; counter count rate; rate rate; gauge value min max.
-// This file parses and explains; verdict.ts evaluates. A threshold on a name that nothing emits is refused before the
-// run: it could never fail.
+// Parses and validates thresholds in k6's syntax: a selector such as `metric{tag:value}` and an expression such as
+// `p(95)<200`. The metric's kind determines the allowed aggregations: avg, min, max, med, p(N) and count for a trend;
+// count and rate for a counter; rate for a rate; and value, min and max for a gauge. A threshold on a metric that
+// nothing emits is rejected before the run, because it could never fail.
 
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';
 import { suggestion } from '../base/suggest.ts';
@@ -17,7 +17,7 @@ export type Operator = (typeof OPERATORS)[number];
 
 export interface MetricSelector {
   readonly metric: string;
-  /** All of these must match a series' tags; none = the series of all groups merged. */
+  /** A series must match all of these tags. With none, the series of all groups are merged. */
   readonly tags: Readonly<Record<string, string>>;
 }
 
@@ -25,22 +25,22 @@ export interface ThresholdExpression {
   readonly aggregation: Aggregation;
   readonly operator: Operator;
   readonly limit: number;
-  /** That was written with the limit. */
+  /** The unit written with the limit, if any. */
   readonly unit?: MetricUnit;
 }
 
 export interface Threshold extends MetricSelector, ThresholdExpression {
-  /** As the person wrote it: `http_req_duration{group:viewers}` and `p(95)<200`. */
+  /** The selector as written, such as `http_req_duration{group:viewers}`. `expressionText` is the expression, such as `p(95)<200`. */
   readonly selectorText: string;
-  /** The part of the selector that chooses nodes by their `vendor` or `region` label. It is not among `tags`. */
+  /** The part of the selector that selects nodes by their `vendor` or `region` label. It is not included in `tags`. */
   readonly nodeLabels?: Readonly<Record<string, string>>;
   readonly expressionText: string;
   readonly abortOnFail: boolean;
-  /** Not judged for abortOnFail before this time from T0, ms. */
+  /** abortOnFail is not evaluated until this long after T0. */
   readonly delayAbortEvalMs: number;
 }
 
-/** What a metric of each kind can be asked for. */
+/** The aggregations allowed for each metric kind. */
 export const AGGREGATIONS: Readonly<Record<MetricKind, readonly Aggregation['name'][]>> = {
   trend: ['avg', 'min', 'max', 'med', 'p', 'count'],
   counter: ['count', 'rate'],
@@ -52,10 +52,10 @@ const problem = (message: string, hint: string): { ok: false; problems: readonly
   fail({ code: 'QUILT_THRESHOLD_SYNTAX', message, hint });
 
 const SELECTOR = /^\s*([A-Za-z_]\w*)\s*(?:\{(.*)\})?\s*$/s;
-/** One tag of a selector, up to the next; within quotes a value may hold anything else. */
+/** Matches one tag of a selector and its separator. A quoted value may contain any other character. */
 const TAG = /\s*([A-Za-z_]\w*)\s*[:=]\s*(?:"([^"]*)"|'([^']*)'|([^,{}]*?))\s*(,|$)/y;
 
-/** `name` or `name{tag:value,tag:value}`; values may be quoted. */
+/** Parses `name` or `name{tag:value,tag:value}`. Values may be quoted. */
 export function parseSelector(text: string): Result<MetricSelector> {
   const match = SELECTOR.exec(text);
   if (match === null)
@@ -83,27 +83,30 @@ export function parseSelector(text: string): Result<MetricSelector> {
 
 const EXPRESSION =
   /^\s*([a-z]+)\s*(?:\(\s*([\d.]+)\s*\)|(\d+(?:\.\d+)?))?\s*(<=|>=|=<|=>|\u2264|\u2265|===?|!==?|\u2260|<|>)\s*(-?(?:\d+(?:[.,]\d+)?|\.\d+)(?:e[+-]?\d+)?)\s*(%|ms|s|min|m|h|[kmg](?:bit|i?b))?\s*$/i;
-/** As people and word processors write them. */
+/** Alternative spellings of the operators, including those that word processors produce. */
 const SIGNS: Readonly<Record<string, Operator>> = { '===': '==', '!==': '!=', '=<': '<=', '=>': '>=', '≤': '<=', '≥': '>=', '≠': '!=' };
-/** 1,000: a thousand here, and one elsewhere. */
+/** "1,000" is ambiguous: a thousand in some locales, and one in others. */
 const THOUSANDS = /^-?[1-9]\d{0,2},\d{3}$/;
-/** As others call them. */
+/** Aliases for aggregation names. */
 const SAME: Readonly<Record<string, string>> = { median: 'med', mean: 'avg', average: 'avg', maximum: 'max', minimum: 'min' };
 const MS_PER: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, min: 60_000, h: 3_600_000 };
 
-/** `aggregation operator number`, e.g. `p(99.9) <= 250`, `rate>0.99`, `rate<1%`, `p95<300ms`, `count==0`. */
+/** Parses `aggregation operator number`, e.g. `p(99.9) <= 250`, `rate>0.99`, `rate<1%`, `p95<300ms` or `count==0`. */
 export function parseExpression(text: string, metric?: string): Result<ThresholdExpression> {
   const match = EXPRESSION.exec(text);
   if (match === null)
     return problem(`'${text}' is not a valid threshold`, "write aggregation, operator, number: 'p(95)<200', 'rate>0.99', 'count<10'");
   const [, word = '', argument, joined, sign = '', number = '', written] = match;
-  // Faults last minutes. Of a latency, 200m is a slip for 200ms that would never fail.
+  // Fault metrics can be minutes long. For a latency, 200m is a typo for 200ms and would never fail.
   if (written?.toLowerCase() === 'm' && !FAULT_METRICS.some(({ name }) => name === metric))
     return problem(`'${text}' is not a valid threshold`, `for a duration, write ${number}ms or ${number}min`);
   const aggregation = aggregationOf(word.toLowerCase(), argument ?? joined);
   if (!aggregation.ok) return aggregation;
   if (THOUSANDS.test(number))
-    return problem(`${number} may be ${number.replace(',', '')} or ${Number(number.replace(',', '.'))}`, 'write it without the comma');
+    return problem(
+      `${number} is ambiguous: it could mean ${number.replace(',', '')} or ${Number(number.replace(',', '.'))}`,
+      'write it without the comma',
+    );
   const operator = SIGNS[sign] ?? (sign as Operator);
   const amount = Number(number.replace(',', '.'));
   return ok({ aggregation: aggregation.value, operator, ...limitOf(amount, written?.toLowerCase()) });
@@ -135,7 +138,7 @@ function aggregationOf(word: string, argument: string | undefined): Result<Aggre
 
 type Measured = Pick<MetricDeclaration, 'name' | 'kind' | 'unit'>;
 
-/** Whether a metric can be asked for this, and may fail it; the problem's hint says what can. */
+/** Checks that the metric supports the aggregation and that the limit is meaningful. The problem's hint lists the alternatives. */
 export function checkExpression({ name: metric, kind, unit }: Measured, expression: ThresholdExpression): Problem | null {
   const { aggregation } = expression;
   const allowed = AGGREGATIONS[kind];
@@ -145,11 +148,11 @@ export function checkExpression({ name: metric, kind, unit }: Measured, expressi
   return { code: 'QUILT_THRESHOLD_AGGREGATION', message: `${metric} is a ${kind} and has no ${asked}`, hint: `a ${kind} has ${can}` };
 }
 
-/** A share is never above 100 %. */
+/** A rate never exceeds 100%. */
 function checkShare(metric: string, { operator, limit, unit }: ThresholdExpression): Problem | null {
   const code = 'QUILT_THRESHOLD_LIMIT';
   if (unit === 'ms') return { code, message: `${metric} is a rate, not a duration`, hint: `write rate${operator}1%` };
-  // `rate<5` is read as 5 %: nobody means 500.
+  // `rate<5` is read as 5%, because 500% makes no sense.
   if (limit <= 100 && limit >= 0) return null;
   return {
     code,
@@ -158,7 +161,7 @@ function checkShare(metric: string, { operator, limit, unit }: ThresholdExpressi
   };
 }
 
-/** What a threshold says that holds whatever happens, or unless nothing at all went well; null for all others. */
+/** Returns a warning for a threshold that always passes, or that fails only at a rate of 100%. Returns null otherwise. */
 export function emptyPromise({ kind }: Pick<Measured, 'kind'>, { operator, limit, unit }: ThresholdExpression): string | null {
   const isShare = kind === 'rate';
   if ((operator === '>=' && limit <= 0) || (isShare && operator === '<=' && limit === 1)) return 'this threshold always passes';
@@ -170,7 +173,7 @@ function checkUnit(metric: string, measured: MetricUnit, { unit }: ThresholdExpr
   return { code: 'QUILT_THRESHOLD_LIMIT', message: `${metric} is not measured in ${unit}`, hint: 'write the number alone' };
 }
 
-/** Whether an observed value keeps the threshold. */
+/** Whether an observed value satisfies the threshold. */
 export function holds(operator: Operator, observed: number, limit: number): boolean {
   switch (operator) {
     case '<':

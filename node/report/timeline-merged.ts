@@ -1,16 +1,15 @@
-// What the run by the second says of all groups together, where sums do not: percentiles are of the merged histogram of
-// every group's samples, shares of all samples. And failures by cause, which are counters of their own. Read by
-// timeline-report.ts.
+// Combines the timeline across groups where sums would be wrong: percentiles come from the merged histogram, and rates
+// from all samples. It also extracts the error counts by cause. timeline-report.ts uses both.
 
 import type { Histogram } from './histogram.ts';
 import { createHistogram, release } from './histogram.ts';
 import type { TimelineReport } from './summary-types.ts';
 import { addTrendCell, type Point, type Timeline } from './timeline.ts';
 
-/** The name under which `metrics` have all groups. */
+/** The group name under which `metrics` holds the combination of all groups. */
 export const ALL_GROUPS = '*';
 
-/** One trend of one point over these rollups; null where none has a sample. */
+/** Merges one point's histograms for these rollups. Returns null if none has a sample. */
 export function mergedTrend(point: Point | undefined, rollups: readonly string[]): Histogram | null {
   let merged: Histogram | null = null;
   for (const rollup of rollups) {
@@ -22,7 +21,10 @@ export function mergedTrend(point: Point | undefined, rollups: readonly string[]
   return merged;
 }
 
-/** What `read` finds in `mergedTrend`, which it must not keep. A report reads one for each metric and second. */
+/**
+ * Applies `read` to the result of `mergedTrend` and releases the histogram, so `read` must not retain it. A report does
+ * this for every metric and second.
+ */
 export function readTrend<T>(point: Point | undefined, rollups: readonly string[], read: (histogram: Histogram) => T): T | null {
   const histogram = mergedTrend(point, rollups);
   if (histogram === null) return null;
@@ -31,7 +33,7 @@ export function readTrend<T>(point: Point | undefined, rollups: readonly string[
   return found;
 }
 
-/** One rate of one point over these rollups; null where none has a sample. */
+/** Merges one point's rates for these rollups. Returns null if none has a sample. */
 export function mergedRate(point: Point | undefined, rollups: readonly string[]): { pass: number; total: number } | null {
   let merged: { pass: number; total: number } | null = null;
   for (const rollup of rollups) {
@@ -44,7 +46,7 @@ export function mergedRate(point: Point | undefined, rollups: readonly string[])
   return merged;
 }
 
-/** Metrics that more than one group has, with the rollups that make up each. */
+/** Returns the metrics that several groups recorded, each with its rollups. */
 export function sharedMetrics(rollups: ReadonlySet<string>): Map<string, string[]> {
   const byMetric = new Map<string, string[]>();
   for (const rollup of [...rollups].sort()) {
@@ -55,7 +57,7 @@ export function sharedMetrics(rollups: ReadonlySet<string>): Map<string, string[
   return byMetric;
 }
 
-/** Errors a second by side, group and cause; causes without any in these points are left out. */
+/** Returns errors per second by side, group and cause. Causes without errors in these points are omitted. */
 export function causeColumns({ causes, stepS }: Timeline, points: readonly (Point | undefined)[]): TimelineReport['causes'] {
   return [...causes].sort().flatMap((key) => {
     const counts = points.map((point) => {

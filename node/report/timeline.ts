@@ -1,8 +1,7 @@
-// The run by the second: per group its load, and per metric and group a histogram, sum or share. Bounded: beyond
-// `pointsMax` points neighbours are merged and the step doubles (1 s, 2 s, 4 s ...), so a long run costs no more than a
-// one-hour run. Merging loses nothing but time resolution, and the step depends only on which seconds were seen, so the
-// order in which windows arrive never shows. Points that are no longer written to are kept encoded; a late window opens
-// its point again.
+// The run's time series: each group's load, and a histogram, sum or ratio per metric and group. Beyond `pointsMax`
+// points, neighbors are merged and the step doubles (1 s, 2 s, 4 s and so on), so a long run uses no more memory than a
+// one-hour run. Merging loses only time resolution, and the result does not depend on the order in which windows
+// arrive. Older points are kept encoded, and a late window decodes its point again.
 
 import { createHistogram, type Extremes, encode, extremesOf, type Histogram, merge, mergeEncoded, release } from './histogram.ts';
 import { rememberedKeys } from './series.ts';
@@ -10,19 +9,19 @@ import { joinMeetings, type MeetingBits } from './session-rows.ts';
 import type { ErrorCount, GroupLoad, SeriesData } from './stats-types.ts';
 
 export const TIMELINE_BOUNDS = {
-  /** 1 h at 1 s. A metric and group costs about 0.5 kB a point: 20 of them take 36 MB. */
+  /** One hour at 1 s. Each metric and group costs about 0.5 kB per point, so 20 of them take 36 MB. */
   pointsMax: 3600,
-  /** Metric and group pairs kept by the second; the others have run totals only, and are counted. */
+  /** Maximum number of metric and group pairs with a time series. Others have only run totals, and are counted. */
   rollupsMax: 400,
-  /** Causes of errors kept by the second; further ones of a side and group are "other". */
+  /** Maximum number of error causes with a time series. Further causes are recorded as "other" for their side and group. */
   causesMax: 60,
 } as const;
 
-/** Points this much older than the newest are encoded. */
+/** Points this many steps older than the newest are encoded. */
 const OPEN_POINTS = 32;
 /**
- * When the step doubles, the encoded histograms of neighbours are only put side by side, and those of so many points are
- * made one with each new point. All at once would stop the coordinator of a large swarm for longer than its lease.
+ * When the step doubles, neighboring encoded histograms are only listed together, and this many points are merged with
+ * each new point. Merging all at once would block a large swarm's coordinator for longer than its lease.
  */
 const JOINS_A_POINT = 4;
 
@@ -32,10 +31,7 @@ export type PointCell =
   | { readonly kind: 'counter'; sum: number }
   | { readonly kind: 'rate'; pass: number; total: number };
 
-/**
- * Levels are integrals (level x ms over the point's span), so that windows which start between two seconds count for
- * both by their share.
- */
+/** Levels are integrals (level * ms over the point's span), so that a window that straddles two seconds counts proportionally in both. */
 export interface PointLoad {
   ownedMs: number;
   activeMs: number;
@@ -54,18 +50,18 @@ export interface Point {
 export interface Timeline {
   readonly pointsMax: number;
   readonly rollupsMax: number;
-  /** Seconds a point spans. */
+  /** Duration of a point, in seconds. */
   stepS: number;
-  /** By floor(swarm second / stepS). */
+  /** Keyed by floor(swarm second / stepS). */
   points: Map<number, Point>;
   newest: number;
-  /** Points that may have several encoded histograms in a cell. */
+  /** Points whose cells may still have several encoded histograms. */
   unjoined: Point[];
   readonly rollups: Set<string>;
   rollupsRefused: number;
   /** Keys of the cells that count errors by cause. */
   readonly causes: Set<string>;
-  /** Keys of the cells that only the impact of faults reads (impact/traces.ts). */
+  /** Keys of the cells that only the fault impact analysis reads (impact/traces.ts). */
   readonly traces: Set<string>;
 }
 
@@ -151,7 +147,7 @@ function loadCell(point: Point, group: string): PointLoad {
   return made;
 }
 
-/** Both are packed. */
+/** Both points must be encoded. */
 function mergePoints(into: Point, from: Point): void {
   if (from.meetings !== undefined) into.meetings = joinMeetings(into.meetings, from.meetings);
   for (const [key, cell] of from.cells) {
@@ -174,7 +170,7 @@ function mergePoints(into: Point, from: Point): void {
   }
 }
 
-/** Changes nothing but the memory that it takes. */
+/** Encodes all points, which only reduces their memory use. */
 export function packTimeline({ points }: Timeline): void {
   for (const point of points.values()) if (!point.isPacked) packPoint(point);
 }
@@ -210,7 +206,7 @@ export function pointAt(timeline: Timeline, atMs: number): Point {
   return pointAt(timeline, atMs);
 }
 
-/** Adds a window's share of one metric and group. */
+/** Adds one window's data for a metric and group. */
 export function addToTimeline(timeline: Timeline, startMs: number, metric: string, group: string, data: SeriesData): void {
   if (data.kind === 'gauge') return;
   const key = rollupKey(metric, group);
@@ -224,7 +220,7 @@ export function addToTimeline(timeline: Timeline, startMs: number, metric: strin
   addCell(pointAt(timeline, startMs), key, data);
 }
 
-/** Adds errors of one cause, beside what `addToTimeline` counts of all. */
+/** Adds the errors of one cause, in addition to the total that `addToTimeline` counts. */
 export function addCauseToTimeline(timeline: Timeline, startMs: number, { side, group, cause, count }: Omit<ErrorCount, 'example'>): void {
   const keyOf = (name: string): string => `\u001f${side}\u001f${group}\u001f${name}`;
   const isFull = !timeline.causes.has(keyOf(cause)) && timeline.causes.size >= TIMELINE_BOUNDS.causesMax;
@@ -234,8 +230,8 @@ export function addCauseToTimeline(timeline: Timeline, startMs: number, { side, 
 }
 
 /**
- * Adds a window's load: events count where the window starts, levels where it lasts. Whole milliseconds, so that sums
- * are exact.
+ * Adds a window's load. Events count at the window's start, and levels over its duration. Times are rounded to whole
+ * milliseconds, so that sums are exact.
  */
 export function addLoadToTimeline(timeline: Timeline, startMs: number, durationMs: number, load: GroupLoad): void {
   const from = Math.round(startMs);

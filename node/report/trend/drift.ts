@@ -1,37 +1,38 @@
-// Whether a figure creeps over a row of runs, with no build to blame. Stretches of the row are put to the test of Mann
-// (Econometrica 13, 1945) and Kendall, and the slope is the median of all pairs' (Theil; Sen, JASA 63, 1968), so odd runs
-// move neither. A step passes that test too, and a drift can be cut into steps: what is told is what fits the runs
-// best for the figures it takes (Schwarz's criterion). One drift a figure; runs are taken as independent.
+// Detects a gradual drift of a metric across a sequence of runs, which no single build explains. Ranges of runs are
+// checked with the Mann-Kendall test (Mann, Econometrica 13, 1945), and the slope is the Theil-Sen estimate (Sen, JASA
+// 63, 1968), so both are robust to outliers. A step also passes that test and a drift can be split into steps, so the
+// model is chosen by the Schwarz criterion (BIC). At most one drift is reported per metric, and runs are assumed to be
+// independent.
 
 import { median, sum } from '../numbers.ts';
 import { NORMAL_DEGREES, studentTails } from '../student.ts';
 import { NOISE_MIN, P_MAX, type RunStep, type StepTest, stepsOverRuns } from './steps.ts';
 
-/** Indices of its first and its last value. */
+/** Indexes of the first and last value. */
 interface Stretch {
   readonly from: number;
   readonly to: number;
 }
 
 export interface RunDrift extends Stretch {
-  /** At `from`, and where the drift alone has taken it at `to`. */
+  /** The fitted values at `from` and at `to`, due to the drift alone. */
   readonly before: number;
   readonly after: number;
-  /** 95 %, of `after`. */
+  /** 95% confidence interval of `after`. */
   readonly interval: readonly [low: number, high: number];
-  /** Corrected. */
+  /** Corrected for multiple comparisons. */
   readonly p: number;
 }
 
 export interface Course {
   readonly drift: RunDrift | null;
-  /** Those that the drift does not explain. */
+  /** The steps that the drift does not explain. */
   readonly steps: readonly RunStep[];
 }
 
-/** Below it, Kendall's score is not normal. */
+/** With fewer runs, Kendall's score is not normally distributed. */
 const DRIFT_RUNS_MIN = 10;
-/** Stretches begin and end at so many parts of the row. With more, each needs a smaller p-value. */
+/** Candidate ranges start and end at the boundaries of this many equal parts. More parts would require a smaller p-value for each range. */
 const PARTS = 6;
 export const ERRORS_95 = 1.96;
 
@@ -40,7 +41,7 @@ function stretchesOf(length: number): Stretch[] {
   return ends.flatMap((from) => ends.map((to) => ({ from, to }))).filter(({ from, to }) => to - from + 1 >= DRIFT_RUNS_MIN);
 }
 
-/** Null where chance explains it in one of so many `tests`. Ties are not allowed for, which errs towards null. */
+/** Returns null unless the drift is significant after correcting for `tests` tests. Ties are not corrected for, which is conservative. */
 function driftIn(values: readonly number[], { from, to }: Stretch, tests: number): RunDrift | null {
   const part = values.slice(from, to + 1);
   const { length } = part;
@@ -67,7 +68,7 @@ function risenAt(drift: RunDrift | null, index: number): number {
   return (drift.after - drift.before) * Math.min(1, Math.max(0, (index - drift.from) / (drift.to - drift.from)));
 }
 
-/** The less `cost`, the better. */
+/** Fits the steps given a drift. A lower `cost` is better. */
 function courseWith(drift: RunDrift | null, values: readonly number[], test: StepTest): Course & { cost: number } {
   const { length } = values;
   const rest = values.map((value, index) => value - risenAt(drift, index));
@@ -77,7 +78,8 @@ function courseWith(drift: RunDrift | null, values: readonly number[], test: Ste
     const middle = median(level);
     return level.map((value) => Math.abs(value - middle));
   });
-  // A drift counts as much as a step, and more for each end of its own: in doubt a build is named.
+  // A drift costs as many parameters as a step, plus one per end inside the sequence, so a tie favors attributing the
+  // change to a build.
   const figures = 2 * steps.length + (drift === null ? 0 : 2 + Number(drift.from > 0) + Number(drift.to < length - 1));
   return {
     drift,

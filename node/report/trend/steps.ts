@@ -1,20 +1,20 @@
-// Where a figure stepped over a row of runs. As in Apache Otava (Fleming and others, "Hunter", ICPE 2023), E-divisive means
-// (Matteson, James 2014) proposes more cuts than there are, and Student's t-test takes the weakest back until all hold.
-// Beyond that, a p-value is multiplied by the number of places and figures that were looked at, and a lone run unlike both
-// its neighbours is an outlier, not two steps. Runs are taken as independent.
+// Finds step changes of a metric across a sequence of runs. As in Apache Otava (Fleming et al., "Hunter", ICPE 2023),
+// E-divisive means (Matteson and James, 2014) proposes extra change points, and Student's t-test removes the weakest
+// until all are significant. In addition, p-values are Bonferroni-corrected for the number of positions and metrics,
+// and a single run that differs from both neighbors is an outlier, not two steps. Runs are assumed to be independent.
 
 import { roughness } from '../analysis/changes-steps.ts';
 import { mean } from '../numbers.ts';
 import { studentT, studentTails } from '../student.ts';
 
 export interface RunStep {
-  /** Index of the first value of the new level. */
+  /** Index of the first value at the new level. */
   readonly at: number;
   readonly before: number;
   readonly after: number;
-  /** Half the 95 % interval of their difference. */
+  /** Half-width of the 95% confidence interval of the difference. */
   readonly margin: number;
-  /** Corrected. */
+  /** Corrected for multiple comparisons. */
   readonly p: number;
 }
 
@@ -24,13 +24,13 @@ export interface StepTest {
 }
 
 export const P_MAX = 0.05;
-/** Fewer say nothing of their own noise. */
+/** Fewer runs give no usable noise estimate. */
 export const RUNS_MIN = 5;
 const CUTS_MAX = 12;
-/** Values are logarithms: runs that agree more closely than this do so by rounding. */
+/** Noise floor for the values, which are logarithms. Closer agreement between runs is due to rounding. */
 export const NOISE_MIN = 0.002;
 
-/** The cut of [from, to) with the greatest energy distance between its sides; a side may be one run. */
+/** Returns the split of [from, to) with the greatest energy distance between its sides. A side may be a single run. */
 function bestCut(values: readonly number[], from: number, to: number): { at: number; energy: number } {
   const distances = (index: number, first: number, end: number): number => {
     let sum = 0;
@@ -51,7 +51,7 @@ function bestCut(values: readonly number[], from: number, to: number): { at: num
   return best;
 }
 
-/** With both ends of the row. */
+/** Returns the candidate change points, including both ends of the sequence. */
 function proposedCuts(values: readonly number[]): number[] {
   const cuts = [0, values.length];
   const next = [bestCut(values, 0, values.length)];
@@ -66,7 +66,7 @@ function proposedCuts(values: readonly number[]): number[] {
 }
 
 function testedSteps(values: readonly number[], { figures, matters }: StepTest): RunStep[] {
-  // Cuts are chosen to make levels look calm, so their scatter alone would be too small.
+  // The splits are chosen to minimize the variance within levels, which alone would therefore underestimate the noise.
   const noiseMin = Math.max(NOISE_MIN, roughness(values));
   for (const cuts = proposedCuts(values); ; ) {
     const levels = cuts.slice(1).map((to, index) => values.slice(cuts[index], to));
@@ -91,7 +91,7 @@ function testedSteps(values: readonly number[], { figures, matters }: StepTest):
   }
 }
 
-/** In order. The last run alone can be a step: whether it stays is not known yet. */
+/** Returns the steps in order. The last run alone can be a step, because it is not yet known whether the change persists. */
 export function stepsOverRuns(values: readonly number[], test: StepTest): RunStep[] {
   const reach = 4 * Math.max(NOISE_MIN, roughness(values));
   const isOutlier = (index: number): boolean => {
@@ -101,18 +101,18 @@ export function stepsOverRuns(values: readonly number[], test: StepTest): RunSte
     return beyond > Math.max(reach, Math.max(...around) - Math.min(...around));
   };
   const kept = [...values.keys()].filter((index) => !isOutlier(index));
-  // One outlier among the fewest runs must not hide a step.
+  // One outlier among the minimum number of runs must not hide a step.
   if (values.length < RUNS_MIN || kept.length < RUNS_MIN - 1) return [];
   const usual = kept.map((index) => values[index]!);
   const outliers = values.filter((_, index) => isOutlier(index));
   const isLike = (value: number, { before, after }: RunStep): boolean => (value - before) / (after - before) > 0.5;
-  // Where such runs have come and gone twice before, one more says nothing.
+  // A final run is not a step if similar outliers have occurred twice before.
   const isHabit = (step: RunStep): boolean => outliers.filter((value) => isLike(value, step)).length >= 2;
   return testedSteps(usual, test)
     .filter((step) => step.at < kept.length - 1 || !isHabit(step))
     .map((step) => {
       const at = kept[step.at]!;
-      // An odd run from which the figure never came back began the step: the next only took a part of it away.
+      // If the metric never recovered from an outlier, the step began there, even though the next run partly reverted it.
       return { ...step, at: isOutlier(at - 1) && isLike(values[at - 1]!, step) ? at - 1 : at };
     });
 }

@@ -1,6 +1,6 @@
-// SIP messages to bytes (RFC 3261, 7.3 and 8.2.6): one string, encoded once. What a response owes its request (Via as
-// it came, with what RFC 3581 adds; From, To, Call-ID, CSeq, Record-Route) is copied here, so that nobody can forget
-// it. No value can bring a line end, so no value can bring a header.
+// Serializes SIP messages (RFC 3261, 7.3 and 8.2.6) by building one string and encoding it once. A response
+// automatically copies Via (with the RFC 3581 additions), From, To, Call-ID, CSeq and Record-Route from its request.
+// Line breaks in values are rejected, which prevents header injection.
 
 import { assert } from '../../base/assert.ts';
 import type { SipHeader, SipRequest, Via } from './message.ts';
@@ -11,54 +11,54 @@ import { bracketed, isToken, type ParameterSlot, readParameter } from './text.ts
 export interface RequestParts {
   readonly method: string;
   readonly uri: string;
-  /** Field values, top first; `viaText` makes one. */
+  /** Via values, topmost first. `viaText` builds one. */
   readonly via: string | readonly string[];
   readonly from: string;
   readonly to: string;
   readonly callId: string;
-  /** The method of CSeq is the request's. */
+  /** The CSeq method is the request's method. */
   readonly cseq: number;
-  /** Hops left, 70 when absent (RFC 3261, 8.1.1.6). */
+  /** Remaining hops. Defaults to 70 (RFC 3261, 8.1.1.6). */
   readonly maxForwards?: number;
-  /** Further headers, by canonical or any other name, in order. Not Content-Length. */
+  /** Additional headers in order, under any form of their name. Must not include Content-Length. */
   readonly headers?: readonly SipHeader[];
-  /** Its Content-Type is one of `headers`. */
+  /** Its Content-Type must be in `headers`. */
   readonly body?: Uint8Array | string;
 }
 
 export interface ResponseParts {
   readonly status: number;
-  /** The standard phrase when absent. */
+  /** Defaults to the standard phrase. */
   readonly reason?: string;
-  /** Put into To when the request has none there. */
+  /** Added to the To header if the request has no tag there. */
   readonly toTag?: string;
   readonly headers?: readonly SipHeader[];
   readonly body?: Uint8Array | string;
   /**
-   * Where the request came from: into the top Via as `received` where it says otherwise or where `rport` asks (RFC
-   * 3261, 18.2.1; RFC 3581, 4).
+   * The request's source host. It is added to the top Via as `received` if the Via has another host or requests `rport`
+   * (RFC 3261, 18.2.1; RFC 3581, 4).
    */
   readonly receivedHost?: string;
-  /** The port it came from: into the top Via's `rport`, where that asks. */
+  /** The request's source port, added to the top Via if that requests `rport`. */
   readonly rport?: number;
 }
 
 const noHeaders: readonly SipHeader[] = [];
 /**
- * Methods whose provisional and successful responses may make a dialog, and so carry the route back (RFC 3261, 12.1.1;
- * RFC 6665; RFC 3515).
+ * Methods whose provisional and success responses can create a dialog, and therefore copy Record-Route (RFC 3261,
+ * 12.1.1; RFC 6665; RFC 3515).
  */
 const dialogMethods: ReadonlySet<string> = new Set(['INVITE', 'SUBSCRIBE', 'REFER', 'NOTIFY']);
 
 function header(name: string, value: string): string {
-  assert(!value.includes('\n') && !value.includes('\r'), `line end in the value of ${name}`);
+  assert(!value.includes('\n') && !value.includes('\r'), `line break in the value of ${name}`);
   return `${wirePrefix(name)}${value}\r\n`;
 }
 
 function moreHeaders(headers: readonly SipHeader[]): string {
   let text = '';
   for (const { name, value } of headers) {
-    assert(isToken(name) && name.toLowerCase() !== 'content-length', `no header to add: ${JSON.stringify(name)}`);
+    assert(isToken(name) && name.toLowerCase() !== 'content-length', `invalid additional header: ${JSON.stringify(name)}`);
     text += header(name, value);
   }
   return text;
@@ -70,10 +70,10 @@ function withBody(head: string, body: Uint8Array | string | undefined): Buffer {
   return Buffer.concat([Buffer.from(`${head}Content-Length: ${body.length}\r\n\r\n`), body]);
 }
 
-/** Asserts that nothing in `parts` can break out of its place. The buffer may be a part of a larger one. */
+/** Serializes a request, and asserts that no part can inject other content. The result may be a view of a larger buffer. */
 export function writeRequest(parts: RequestParts): Buffer {
   const { method, uri } = parts;
-  assert(isToken(method) && /^[^\0- "<>\x7f]+$/.test(uri), `no request line: ${JSON.stringify([method, uri])}`);
+  assert(isToken(method) && /^[^\0- "<>\x7f]+$/.test(uri), `invalid request line: ${JSON.stringify([method, uri])}`);
   let head = `${method} ${uri} SIP/2.0\r\n`;
   if (typeof parts.via === 'string') head += header('via', parts.via);
   else for (const via of parts.via) head += header('via', via);
@@ -83,10 +83,10 @@ export function writeRequest(parts: RequestParts): Buffer {
   return withBody(head + moreHeaders(parts.headers ?? noHeaders), parts.body);
 }
 
-/** The request may be the `partial` of a failed parse: what it lacks is left out. */
+/** Serializes a response. `request` may be the `partial` of a failed parse, whose missing headers are omitted. */
 export function writeResponse(request: SipRequest, parts: ResponseParts): Buffer {
   const { status, reason = reasonPhrase(status), toTag } = parts;
-  assert(status >= 100 && status <= 699 && !/[\r\n]/.test(reason), `no status line: ${status} ${JSON.stringify(reason)}`);
+  assert(status >= 100 && status <= 699 && !/[\r\n]/.test(reason), `invalid status line: ${status} ${JSON.stringify(reason)}`);
   const isDialogForming = status > 100 && status < 300 && dialogMethods.has(request.method);
   let head = `SIP/2.0 ${status} ${reason}\r\n`;
   let isTopVia = true;
@@ -111,7 +111,7 @@ export function writeResponse(request: SipRequest, parts: ResponseParts): Buffer
         if (isDialogForming) head += header(name, value);
         break;
       case 'timestamp':
-        // RFC 3261, 8.2.6.1: a 100 tells the client its round trip.
+        // A 100 echoes the Timestamp, so that the client can measure the round-trip time (RFC 3261, 8.2.6.1).
         if (status === 100) head += header(name, value);
         break;
     }
@@ -119,14 +119,14 @@ export function writeResponse(request: SipRequest, parts: ResponseParts): Buffer
   return withBody(head + moreHeaders(parts.headers ?? noHeaders), parts.body);
 }
 
-/** The top Via as the response carries it. `value` is its whole field, where other values may follow. */
+/** Returns the top Via for the response. `value` is the whole field, which may have further values. */
 function answeredVia(via: Via, value: string, { receivedHost, rport }: ResponseParts): string {
   if (receivedHost === undefined || (via.rport === undefined && via.received === null && via.host === receivedHost)) return value;
   const asked = via.rport !== undefined && rport !== undefined ? `;rport=${rport}` : '';
   return `${withoutSource(via.text)}${asked};received=${receivedHost}${value.slice(via.text.length)}`;
 }
 
-/** Without `rport` and `received`, whoever put them there. */
+/** Removes any existing `rport` and `received` parameters. */
 function withoutSource(text: string): string {
   const slot: ParameterSlot = { name: '', value: null };
   let at = text.indexOf(';');
@@ -140,10 +140,7 @@ function withoutSource(text: string): string {
   return kept;
 }
 
-/**
- * A Via of our own that asks for `rport` (RFC 3581). `branch` starts with BRANCH_COOKIE and is unique for each
- * transaction.
- */
+/** Builds a local Via that requests `rport` (RFC 3581). `branch` must start with BRANCH_COOKIE and be unique per transaction. */
 export function viaText(transport: string, host: string, port: number, branch: string): string {
   return `SIP/2.0/${transport} ${bracketed(host)}:${port};branch=${branch};rport`;
 }
