@@ -1,9 +1,8 @@
-// mesh-200: two hundred real nodes in one process form a swarm through one seed, elect it, and claim a plan of 20,000
-// endpoints; the figure is the time from the last hello written until every node holds the same log with every shard
-// claimed once. Real: libp2p over TCP on loopback, signatures and their checks, the core, the runtime. Stand-ins:
-// stores in memory, workers that answer at once, leases long enough for nodes that share two cores (mesh-200/member.ts
-// says why). The nodes live in two worker threads. The cost per node is shown at four sizes: what a node sends and
-// receives has to follow the length of the log, which everybody holds, and not the number of nodes beyond that.
+// Benchmark `mesh-200`: 200 real nodes in two worker threads form a swarm through one seed, elect it, and claim a plan
+// of 20,000 endpoints. The result is the time from the last hello until every node has the same log with every shard
+// claimed once. libp2p over loopback TCP, signatures, the core and the runtime are real; the stores and workers are
+// mocks, and the leases are longer (see mesh-200/member.ts). Traffic per node is shown at four sizes, and should grow
+// with the length of the log but not otherwise with the number of nodes.
 
 import { availableParallelism, loadavg } from 'node:os';
 import type { MeshCounters } from '../../node/adapters/mesh.ts';
@@ -11,10 +10,10 @@ import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { runSwarm, type SwarmRun } from './mesh-200/swarm.ts';
 
 export const about =
-  '200 real nodes in one process: seconds from the last hello to one log with 20,000 endpoints claimed, against growth with the square';
+  '200 real nodes in one process: seconds from the last hello until all logs converge with 20,000 endpoints claimed, compared with quadratic growth';
 
 const SIZES = [25, 50, 100, 200];
-/** Small, because a busy machine must manage it in 30 s; the reach is then in proportion to the nodes. */
+/** Small enough for a busy machine to finish in 30 s. The goal is then scaled by the number of nodes. */
 const SIZES_QUICK = [6, 12];
 const IDLE_MS = 10_000;
 const IDLE_QUICK_MS = 3_000;
@@ -27,7 +26,7 @@ const seconds = (ms: number): string => (ms / 1000).toFixed(1);
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const threads = Math.min(2, availableParallelism());
   say(
-    `${threads} worker threads, loopback, one seed that coordinates as witness; stores in memory, stand-in workers, long leases and dial limits, joins paced`,
+    `${threads} worker threads, loopback, one seed that coordinates as a witness; in-memory stores, mock workers, long leases and dial timeouts, paced joins`,
   );
   const runs: SwarmRun[] = [];
   for (const nodes of quick ? SIZES_QUICK : SIZES) {
@@ -38,14 +37,14 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   describeCosts(runs);
   const largest = runs.at(-1)!;
   const smallest = runs[0]!;
-  // Every node must get and check what every other wrote: n nodes' work on one machine grows at least so, whatever the
-  // protocol.
+  // Every node must receive and verify every other node's entries, so on one machine the total work is at least
+  // quadratic for any protocol.
   const squaredMs = smallest.convergedMs * (largest.nodes / smallest.nodes) ** 2;
   say(
-    `baseline: the time of ${smallest.nodes} nodes times (${largest.nodes}/${smallest.nodes})^2 = ${seconds(squaredMs)} s, as if all nodes spoke with all others`,
+    `baseline: the time of ${smallest.nodes} nodes times (${largest.nodes}/${smallest.nodes})^2 = ${seconds(squaredMs)} s, as for all-to-all communication`,
   );
   const reach = (REACH_S * largest.nodes) / SIZES.at(-1)!;
-  if (quick) say(`quick: ${largest.nodes} nodes instead of 200, so the reach is ${reach} s instead of ${REACH_S}`);
+  if (quick) say(`quick: ${largest.nodes} nodes instead of 200, so the goal is ${reach} s instead of ${REACH_S}`);
   return {
     figure: largest.convergedMs / 1000,
     unit: `s at ${largest.nodes} nodes`,
@@ -67,7 +66,7 @@ function describeTimes(run: SwarmRun): void {
 
 const kilobytes = (bytes: number): string => (bytes / 1000).toFixed(0);
 
-/** Means of the ordinary nodes; the coordinator is the first. */
+/** Returns the mean over the ordinary nodes. The first node is the coordinator. */
 function ordinary(counters: readonly MeshCounters[], value: (each: MeshCounters) => number): number {
   const others = counters.slice(1);
   return others.reduce((sum, each) => sum + value(each), 0) / others.length;
@@ -78,9 +77,9 @@ const direct = (each: MeshCounters): number => each.directInMessages + each.dire
 const bytes = (each: MeshCounters): number => each.gossipInBytes + each.gossipOutBytes + each.directInBytes + each.directOutBytes;
 const wireBytes = (each: MeshCounters): number => each.wireInBytes + each.wireOutBytes;
 
-/** Messages are the node's own; those that gossipsub relays show in the bytes on the wire only. */
+/** Message counts are those of the node itself. Messages that gossipsub relays appear only in the wire bytes. */
 function describeCosts(runs: readonly SwarmRun[]): void {
-  say('an ordinary node, sent and received, from its start until the log is one:');
+  say('traffic of an ordinary node, sent and received, from its start until the logs converge:');
   say('  nodes  connections  gossip msgs  direct msgs  msgs/entry     kB  kB/log kB  wire kB/log kB');
   for (const { nodes, forming, entries, logBytes } of runs) {
     const mean = (value: (each: MeshCounters) => number): number => ordinary(forming, value);
@@ -95,7 +94,7 @@ function describeCosts(runs: readonly SwarmRun[]): void {
     const perLog = [mean(bytes) / 1000, mean(bytes) / logBytes, mean(wireBytes) / logBytes];
     say(table([...columns, ...perLog], [...widths, 7, 11, 16], [0, 1, 0, 0, 2, 0, 2, 2]));
   }
-  say('a second of the formed swarm (heartbeats, status reports, windows, digests):');
+  say('traffic per second in the formed swarm (heartbeats, status reports, windows, digests):');
   say('  nodes  node: gossip msgs  direct msgs   bytes  wire bytes   coordinator: direct msgs   bytes');
   for (const { nodes, idlePerS } of runs) {
     const mean = (value: (each: MeshCounters) => number): number => ordinary(idlePerS, value);
@@ -103,7 +102,7 @@ function describeCosts(runs: readonly SwarmRun[]): void {
     const columns = [nodes, mean(gossip), mean(direct), mean(bytes), mean(wireBytes), direct(coordinator), bytes(coordinator)];
     say(table(columns, [7, 19, 13, 8, 12, 27, 8], [0, 2, 2, 0, 0, 0, 0]));
   }
-  say('the coordinator until the log is one:');
+  say('traffic of the coordinator until the logs converge:');
   say('  nodes  direct msgs/node  kB/node');
   for (const { nodes, forming } of runs) {
     const [coordinator] = forming as [MeshCounters];

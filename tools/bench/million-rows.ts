@@ -1,7 +1,7 @@
-// million-rows: a run whose users stand in a CSV of 1,000,000 unique rows, on two nodes: from the start of the command
-// until the load begins, and the most memory that a node ever held by then, its workers included. Each node gets the
-// whole file. The baseline is the same scenario with 1,000 rows, so the ratio is what the rows cost. The final line is
-// about whichever came closest to its limit.
+// Benchmark `million-rows`: a run on two nodes whose users come from a CSV file of 1,000,000 unique rows, which each
+// node receives in full. It measures the time from starting the command until the load begins, and the peak memory of a
+// node including its workers. The baseline is the same scenario with 1,000 rows. The result is whichever of the two
+// came closer to its limit.
 
 import { once } from 'node:events';
 import { createWriteStream, readFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { kill, pidOf, type SwarmKit, statusOf, until, withSwarmKit } from './kit/swarm-kit.ts';
 
-export const about = 'a CSV of a million unique rows on two nodes: until the load begins, and memory; against 1,000 rows';
+export const about = 'startup time and memory with a CSV of a million unique rows on two nodes, compared with 1,000 rows';
 
 const ROWS = 1_000_000;
 const ROWS_BASELINE = 1_000;
@@ -26,7 +26,7 @@ const LINES_PER_WRITE = 10_000;
 
 interface Measured {
   readonly formedS: number;
-  /** Of the seed, which is the command itself, and of the node that took more. */
+  /** Peak memory of the seed, which is the command's own process, and of the larger node. */
   readonly seedMb: number;
   readonly nodeMb: number;
 }
@@ -57,7 +57,7 @@ async function writeRows(path: string, count: number): Promise<void> {
   await finished(file);
 }
 
-/** The most that it ever held resident. */
+/** Returns the peak resident set size. */
 function peakMb(pid: number): number {
   const found = /^VmHWM:\s+(\d+) kB/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
   return (Number(found?.[1] ?? Number.NaN) * 1024) / BYTES_PER_MB;
@@ -82,7 +82,7 @@ async function measure(kit: SwarmKit, url: string, count: number): Promise<Measu
   }
   const seedMb = peakMb(pidOf(folderOf('seed')));
   const nodeMb = Math.max(...nodes);
-  out(`${count} rows: the load began after ${formedS.toFixed(1)} s; the seed took ${seedMb.toFixed(0)} MB, a node ${nodeMb.toFixed(0)} MB`);
+  out(`${count} rows: the load began after ${formedS.toFixed(1)} s; the seed used ${seedMb.toFixed(0)} MB, a node ${nodeMb.toFixed(0)} MB`);
   kill(run.pid, 'SIGINT');
   await run.ended;
   return { formedS, seedMb, nodeMb };

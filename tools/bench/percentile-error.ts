@@ -1,6 +1,7 @@
-// percentile-error: percentiles of merged windows against exact ones (nearest rank) of the sorted samples, for ten
-// distributions. Samples go the whole way: recorded on 20 nodes that differ in speed, encoded, decoded, folded. The figure
-// is the worst error as a share of the stated bound: 1/2048 of the value, and half a microsecond.
+// Benchmark `percentile-error`: compares the percentiles of merged windows with the exact nearest-rank percentiles of
+// the samples, for ten distributions. The samples take the full path: they are recorded on 20 nodes of different
+// speeds, encoded, decoded and aggregated. The result is the worst error as a fraction of the documented bound, which
+// is 1/2048 of the value plus half a microsecond.
 
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';
@@ -10,7 +11,7 @@ import { createStatistics } from '../../node/report/stats.ts';
 import { decodeWindow, encodeWindow } from '../../node/report/window-codec.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 
-export const about = 'merged percentiles against exact ones from the samples, on ten distributions';
+export const about = 'error of merged percentiles compared with the exact ones, for ten distributions';
 
 const NODES = 20;
 const WINDOW_SAMPLES = 500;
@@ -20,7 +21,7 @@ const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, 
 const exponential = (rng: Rng): number => -Math.log(1 - rng.float());
 const normal = (rng: Rng): number => Math.sqrt(2 * exponential(rng)) * Math.cos(2 * Math.PI * rng.float());
 
-/** Milliseconds. */
+/** Each returns a latency in milliseconds. */
 const DISTRIBUTIONS: Readonly<Record<string, (rng: Rng) => number>> = {
   constant: () => 42.42,
   uniform: (rng) => 1000 * rng.float(),

@@ -1,8 +1,8 @@
-// regression-power: how often `compare` calls the p95 of a request worse that is 5 % slower, and how often it calls any
-// figure of two runs of the same build different. Simulated runs of five minutes (regression-power/made-run.ts). The same
-// build is also run for one minute on a target that wanders by 10 %: there only the interval prevents false alarms, not
-// the least change that counts. Beside each, the same from summaries alone. And how often intervals hold the truth where
-// the target wanders slowly (regression-power/coverage.ts).
+// Benchmark `regression-power`: how often `compare` detects a p95 that is 5% slower, and how often it reports a
+// difference between two runs of the same build, on synthetic runs of five minutes (regression-power/synthetic-run.ts).
+// The same build is also run for one minute on a target that drifts by 10%, where only the confidence interval, and not
+// the minimum effect size, prevents false alarms. Each result is also computed from summaries alone. Finally, it checks
+// the coverage of the intervals on a slowly drifting target (regression-power/coverage.ts).
 
 import { out } from '../../node/adapters/terminal.ts';
 import { type ComparedRun, compareRuns } from '../../node/report/compare-runs.ts';
@@ -11,12 +11,12 @@ import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { coverageOf } from './regression-power/coverage.ts';
 import { madeRun } from './regression-power/made-run.ts';
 
-export const about = 'regressions of 5 % in p95 that compare finds in 200 simulated pairs, with at most 1 false alarm in 20';
+export const about = 'p95 regressions of 5% that compare detects in 200 simulated pairs, with at most 1 false alarm in 20';
 
 const PAIRS = { quick: 20, full: 200 } as const;
 const ALARMS_MAX = 1 / 20;
 const CORRELATIONS = [0, 0.6, 0.9, 0.97];
-/** By the length of a run. The shortest is over before the slowest target has forgotten where it was. */
+/** Minimum coverage by run length. The shortest run is shorter than the correlation time of the slowest target. */
 const COVERAGES_MIN = [
   { seconds: 24, least: 0.75 },
   { seconds: 72, least: 0.9 },
@@ -41,8 +41,10 @@ function checkCoverage(quick: boolean): void {
   for (const { seconds, least } of COVERAGES_MIN) {
     const shares = CORRELATIONS.map((correlation) => coverageOf(pairs, seconds, correlation));
     const held = shares.map((share) => (100 * share).toFixed(1)).join(', ');
-    out(`${seconds} s, correlation ${CORRELATIONS.join(', ')}: a 95 % interval held in ${held} % of ${pairs} pairs`);
-    if (!quick && Math.min(...shares) < least) throw new Error(`intervals of runs of ${seconds} s are too narrow`);
+    out(
+      `${seconds} s, correlation ${CORRELATIONS.join(', ')}: a 95% confidence interval contained the true value in ${held} % of ${pairs} pairs`,
+    );
+    if (!quick && Math.min(...shares) < least) throw new Error(`the confidence intervals for runs of ${seconds} s are too narrow`);
   }
 }
 
@@ -53,8 +55,11 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const same = firsts.map((first, index): Pair => [first, madeRun({ seed: 2000 + index, seconds: 300 })]);
   const restlessRun = (seed: number): ComparedRun => madeRun({ seed, seconds: 60, wander: 0.1 });
   const restless = firsts.map((_, index): Pair => [restlessRun(3000 + index), restlessRun(4000 + index)]);
-  const found = shareOf('5 % slower, found', slower, isFound);
-  const alarms = [shareOf('same build, called different', same, isAlarm), shareOf('the same, short and restless', restless, isAlarm)];
-  if (!quick && Math.max(...alarms) > ALARMS_MAX) throw new Error('more than 1 pair in 20 of the same build was called different');
+  const found = shareOf('5% slower, detected', slower, isFound);
+  const alarms = [
+    shareOf('same build, false alarms', same, isAlarm),
+    shareOf('same build, short and noisy runs, false alarms', restless, isAlarm),
+  ];
+  if (!quick && Math.max(...alarms) > ALARMS_MAX) throw new Error('more than 1 in 20 pairs of the same build was reported as different');
   return { figure: found * 100, unit: '%', baseline: null, reach: 90, better: 'higher' };
 }

@@ -1,8 +1,8 @@
-// rehome: kill -9 of an ordinary node, to all its shards running elsewhere. `run` with four nodes and default leases
-// drives the embedded target, and the target is the witness: the figure ends with the first request of the last lost
-// shard, counted from the kill. The target also proves that nothing overlapped - no request on a connection of the dead
-// node afterwards, no endpoint on two connections at a time - and so do the claims in the windows. The baseline is the
-// protocol's own arithmetic: the time to stop and the margin. `run` sees its child exit, so it does not wait for the lease.
+// Benchmark `rehome`: the time from kill -9 of an ordinary node until all its shards run elsewhere. `run` drives the
+// embedded target with four nodes and default leases, and the time ends when the target sees the first request of the
+// last lost shard. The target's log and the claims in the windows also prove that nothing overlapped: no later request
+// on a connection of the dead node, and no endpoint on two connections. The baseline is the protocol's stop time plus
+// its margin, because `run` sees its child exit and does not wait for the lease.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,16 +15,16 @@ import { type Arrival, type RecordingTarget, startRecordingTarget } from './kit/
 import { overlapOf, readEvidence } from './kit/run-evidence.ts';
 import { kill, pidOf, type Started, type SwarmKit, statusOf, until, withSwarmKit } from './kit/swarm-kit.ts';
 
-export const about = 'kill -9 of an ordinary node to all its shards running elsewhere, at default leases';
+export const about = 'time from kill -9 of an ordinary node until all its shards run elsewhere, with default leases';
 
 const NODES = 4;
 const ENDPOINTS = 96;
 const THINK_MS = 200;
-/** Since T0: everything has ramped up. */
+/** Time after T0 by which the load has ramped up. */
 const KILL_AT_MS = 3_000;
-/** The dead are out of the kernel's queues, so that a later request is somebody else's. */
+/** Time for the dead node's requests to leave the kernel's queues. Any later request comes from another node. */
 const IN_FLIGHT_MS = 100;
-/** A living endpoint speaks more often than this. */
+/** A running endpoint sends requests more often than this. */
 const SILENCE_MS = 5 * THINK_MS;
 const REHOME_MS_MAX = 45_000;
 
@@ -63,7 +63,7 @@ async function killOne(nodesFolder: string, run: Started): Promise<Killed> {
   return { name: victim.name, node: victim.node, atMs };
 }
 
-/** Every endpoint has been heard within the last moment, the dead node's again. */
+/** Returns true if every endpoint, including those of the dead node, has sent a request recently. */
 function isWhole(arrivals: readonly Arrival[], killedAtMs: number): boolean {
   const sinceMs = monotonicNowMs() - SILENCE_MS;
   if (sinceMs < killedAtMs) return false;
@@ -72,7 +72,7 @@ function isWhole(arrivals: readonly Arrival[], killedAtMs: number): boolean {
   return heard.size === ENDPOINTS;
 }
 
-/** An endpoint that comes back to a connection after it used a later one is run by two nodes at a time. */
+/** An endpoint that returns to an earlier connection is being run by two nodes at the same time. */
 function checkConnections(arrivals: readonly Arrival[]): void {
   const latest = new Map<number, number>();
   for (const { endpoint, connection } of arrivals) {
@@ -82,9 +82,9 @@ function checkConnections(arrivals: readonly Arrival[]): void {
 }
 
 interface Rehomed {
-  /** First request of each lost shard, from the kill. */
+  /** Time from the kill to the first request of each lost shard. */
   readonly shardMs: readonly number[];
-  /** First request of the last endpoint. */
+  /** Time from the kill to the first request of the last endpoint. */
   readonly endpointsMs: number;
   readonly lastOfDeadMs: number;
 }
@@ -92,14 +92,14 @@ interface Rehomed {
 function analyse(folder: string, { arrivals }: RecordingTarget, { node, atMs }: Killed): Rehomed {
   const { claimants, spans, shardOf } = readEvidence(folder);
   const overlap = overlapOf(spans);
-  if (overlap !== null) throw new Error(`windows with load of two claims at a time: ${overlap}`);
+  if (overlap !== null) throw new Error(`windows show load from two claims at the same time: ${overlap}`);
   checkConnections(arrivals);
   const isLost = ({ endpoint }: Arrival): boolean => claimants.get(`${shardOf(endpoint)}.1`) === node;
   const lost = arrivals.filter(isLost);
   const connectionsOfDead = new Set(lost.filter((arrival) => arrival.atMs <= atMs).map(({ connection }) => connection));
   const lastOfDeadMs =
     Math.max(...lost.filter(({ connection }) => connectionsOfDead.has(connection)).map((arrival) => arrival.atMs)) - atMs;
-  if (lastOfDeadMs > IN_FLIGHT_MS) throw new Error(`the dead node still sent ${lastOfDeadMs.toFixed(0)} ms after its death`);
+  if (lastOfDeadMs > IN_FLIGHT_MS) throw new Error(`the dead node was still sending ${lastOfDeadMs.toFixed(0)} ms after it was killed`);
   const firstByShard = new Map<number, number>();
   const firstByEndpoint = new Map<number, number>();
   for (const arrival of lost) {
@@ -145,7 +145,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       return each;
     });
     const { stopMs, downMarginMs } = DEFAULT_TIMING;
-    out(`median ${(quantile(figures, 0.5) / 1000).toFixed(2)} s; the figure is the worst; the baseline is stop + margin`);
+    out(`median ${(quantile(figures, 0.5) / 1000).toFixed(2)} s; the result is the worst round; the baseline is stop + margin`);
     return {
       figure: Math.max(...figures) / 1000,
       unit: 's',

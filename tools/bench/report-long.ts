@@ -1,7 +1,8 @@
-// report-long: time, memory and size of the page of `report`, in a process of its own, for 700 nodes, 3 hours and 40
-// metrics: 7.56 million windows, all of them folded and written by the coordinator's own code. What of the run is
-// simulated and what drawn is said in report-long/. The baseline is `report --raw` of a run a hundredth as long, times a
-// hundred; there both ways must give the same page. --quick has only a short run, and its two times as they are.
+// Benchmark `report-long`: time, memory and page size of `report`, in a separate process, for 700 nodes, 3 hours and 40
+// metrics. That is 7.56 million windows, all aggregated and written by the real coordinator code; report-long/
+// describes which parts are simulated. The baseline is `report --raw` on a run of one hundredth the length, times 100,
+// and on that run both modes must produce the same page. With --quick, only a short run is measured and its two times
+// are reported unscaled.
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs';
@@ -14,16 +15,16 @@ import { sourceEntry } from './kit/swarm-kit.ts';
 import { coordinate, tell } from './report-long/coordinated.ts';
 import { PLAYED_NODES, simulate } from './report-long/simulated.ts';
 
-export const about = 'the report of 700 nodes, 3 hours and 40 metrics, against reading every window again; needs 32 GB of disk';
+export const about = 'report time for 700 nodes, 3 hours and 40 metrics, compared with rereading every window; needs 32 GB of disk';
 export const minutesMax = 180;
 
 const NODES = 700;
 const SECONDS = 3 * 3600;
-/** On disk, with room for checkpoints. */
+/** Disk space per window, including checkpoints. */
 const WINDOW_BYTES = 4200;
 const MEMORY_BYTES_MAX = 1e9;
 const PAGE_BYTES_MAX = 15e6;
-/** Not maxRSS: a child inherits that of its parent. */
+/** Reads VmHWM rather than maxRSS, which a child inherits from its parent. */
 const TELL_USAGE = `data:text/javascript,import { readFileSync, writeSync } from 'node:fs';
   const peakKb = () => Number.parseInt(readFileSync('/proc/self/status', 'utf8').split('VmHWM:')[1]);
   process.on('exit', () => writeSync(3, JSON.stringify({ ...process.cpuUsage(), peakKb: peakKb() })));`;
@@ -47,7 +48,7 @@ async function runAndReport(folder: string, seconds: number, beforeVerdict?: () 
   for (const name of [RUN_FILES.windows, RUN_FILES.checkpoint]) tell(`  ${name}: ${formatBytes(statSync(join(folder, name)).size)}`);
   const reported = report('report', folder);
   if (reported.memoryBytes > MEMORY_BYTES_MAX || reported.page.length > PAGE_BYTES_MAX)
-    throw new Error('memory or page are beyond the aim');
+    throw new Error('the memory use or the page size exceeds the goal');
   return reported;
 }
 
@@ -55,9 +56,9 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const partSeconds = quick ? 32 : SECONDS / 100;
   const neededBytes = NODES * (quick ? partSeconds : SECONDS) * WINDOW_BYTES;
   const { bavail, bsize } = statfsSync(tmpdir());
-  if (bavail * bsize < neededBytes) throw new Error(`${tmpdir()} needs ${formatBytes(neededBytes)} free: name another place in TMPDIR`);
+  if (bavail * bsize < neededBytes) throw new Error(`${tmpdir()} needs ${formatBytes(neededBytes)} free: set TMPDIR to another folder`);
   const root = mkdtempSync(join(tmpdir(), 'quilt-report-long-'));
-  // Tens of gigabytes must not stay, however it ends.
+  // Remove the tens of gigabytes however the process ends.
   process.once('exit', () => rmSync(root, { recursive: true, force: true }));
   for (const signal of ['SIGINT', 'SIGTERM']) {
     process.once(signal, () => {
@@ -70,6 +71,6 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   if (!raw.page.equals(part.page)) throw new Error('checkpoint and raw windows give different pages');
   const aim = { unit: 's', reach: 60, better: 'lower' } as const;
   if (quick) return { ...aim, figure: part.wallS, baseline: raw.wallS };
-  const whole = await runAndReport(wholeFolder, SECONDS, () => report('report, had the coordinator died', wholeFolder));
+  const whole = await runAndReport(wholeFolder, SECONDS, () => report('report after a coordinator crash', wholeFolder));
   return { ...aim, figure: whole.wallS, baseline: (raw.wallS * SECONDS) / partSeconds };
 }

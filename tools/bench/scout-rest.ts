@@ -1,7 +1,7 @@
-// scout-rest: what a scout takes from its host while a run lasts and nothing is broken, with the series of the host, of a
-// named process and of a log on. Processor time is that of all its threads; memory is the highest resident set
-// (VmRSS), of which more than half is the runtime's own file. The baseline is the process of the load node beside it.
-// The final line is about whichever came closest to its limit.
+// Benchmark `scout-rest`: the overhead of a scout during a run without faults, while it monitors the host, a named
+// process and a log. CPU time covers all its threads, and memory is the peak resident set (VmRSS), more than half of
+// which is the runtime's executable. The baseline is the load node's process on the same machine. The result is
+// whichever of the two came closer to its limit.
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,11 +13,11 @@ import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { startTarget } from '../target/target.ts';
 import { kill, pidOf, type SwarmKit, sleep, statusOf, until, withSwarmKit } from './kit/swarm-kit.ts';
 
-export const about = 'processor and memory of a scout that measures its host and breaks nothing';
+export const about = 'CPU and memory of a scout that monitors its host and injects no faults';
 
 const PERCENT_REACH = 1;
 const MEMORY_MB_REACH = 90;
-/** Until what the start has left is collected. */
+/** Wait until the garbage from startup has been collected. */
 const SETTLE_MS = 15_000;
 
 interface Cost {
@@ -62,7 +62,9 @@ async function measure(kit: SwarmKit, url: string, seconds: number): Promise<[sc
   writeFileSync(join(kit.folder, 'scout.yaml'), JSON.stringify(host));
   const inside = ['env', `QUILT_JOURNAL=${join(kit.folder, 'journal')}`];
   const run = kit.start(['run', kit.writeScenario(scenarioFor(url)), '--scout', 'scout.yaml', '--quiet'], { inside });
-  await until('the load runs', async () => (existsSync(runFolder) && (await statusOf(dataOf('seed')))?.phase === 'running') || null, [run]);
+  await until('the load is running', async () => (existsSync(runFolder) && (await statusOf(dataOf('seed')))?.phase === 'running') || null, [
+    run,
+  ]);
   await sleep(SETTLE_MS);
   const costs = await Promise.all([costOf(pidOf(dataOf('scout-1')), seconds), costOf(pidOf(dataOf('node-1')), seconds)]);
   kill(run.pid, 'SIGINT');
@@ -77,7 +79,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [scout, node] = await withSwarmKit((kit) => measure(kit, target.url, quick ? 20 : 60)).finally(() => target.stop());
   for (const [name, { percent, residentMb, ownMb }] of Object.entries({ scout, node }))
     out(
-      `${name.padEnd(6)} ${percent.toFixed(2)} % of a core; ${residentMb.toFixed(1)} MB resident, ${ownMb.toFixed(1)} MB of it in no file`,
+      `${name.padEnd(6)} ${percent.toFixed(2)} % of a core; ${residentMb.toFixed(1)} MB resident, of which ${ownMb.toFixed(1)} MB anonymous`,
     );
   if (scout.percent / PERCENT_REACH > scout.residentMb / MEMORY_MB_REACH)
     return { figure: scout.percent, unit: '%', baseline: node.percent, reach: PERCENT_REACH, better: 'lower' };

@@ -1,5 +1,6 @@
-// seeds: how many seeds of the whole-cluster simulator break a promise, or end with a report that says something else
-// than what ran (tools/sim). Each seed is a swarm with losses, frozen machines and bad links of its own.
+// Benchmark `seeds`: the number of whole-cluster simulator seeds (tools/sim) that violate an invariant or produce a
+// report that does not match what ran. Each seed is a swarm with its own node losses, paused machines and impaired
+// links.
 
 import { availableParallelism } from 'node:os';
 import { out } from '../../node/adapters/terminal.ts';
@@ -7,7 +8,7 @@ import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { runSeeds } from '../sim/many.ts';
 import { describeFailure } from '../sim/summary.ts';
 
-export const about = 'simulated swarms with losses that break a promise or report something else than what ran, of 100,000';
+export const about = 'simulated swarms with node losses that violate an invariant or produce a wrong report, out of 100,000';
 export const minutesMax = 180;
 
 const SEEDS = { quick: 300, full: 100_000 } as const;
@@ -22,6 +23,6 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     failuresMax: count,
     onFailure: (failure) => out(describeFailure(failure, false)),
   });
-  if (seeds !== count) throw new Error(`${seeds} of ${count} seeds were played`);
+  if (seeds !== count) throw new Error(`only ${seeds} of ${count} seeds were run`);
   return { figure: failures.length, unit: 'seeds', baseline: null, reach: 0, better: 'lower' };
 }

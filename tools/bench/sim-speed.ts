@@ -1,19 +1,18 @@
-// sim-speed: how many whole clusters of 5 to 30 nodes the simulator plays a second on one core, faults, checkers and
-// all. The baseline is the same runs in real time, so the ratio says how many times faster than life a protocol bug is
-// looked for.
+// Benchmark `sim-speed`: how many clusters of 5 to 30 nodes the simulator runs per second on one core, including faults
+// and invariant checks. The baseline is the same runs in real time, so the ratio is the simulator's speedup.
 
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { drawSpec } from '../sim/draw.ts';
 import { runSeed } from '../sim/run-seed.ts';
 
-export const about = 'whole-cluster simulator: seeds of 5 to 30 nodes a second on one core, against real time';
+export const about = 'whole-cluster simulator: seeds of 5 to 30 nodes per second on one core, compared with real time';
 
 const NODES_MIN = 5;
 const NODES_MAX = 30;
-/** Another range than the tests play; any range would do. */
+/** An arbitrary range that the tests do not use. */
 const FIRST_SEED = 500_000;
-/** The first seeds compile the code. */
+/** The first seeds warm up the JIT compiler. */
 const WARM_UP_SEEDS = 15;
 
 export async function bench(options: BenchOptions): Promise<BenchResult> {

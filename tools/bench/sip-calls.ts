@@ -1,7 +1,7 @@
-// Complete calls (INVITE, 180, 200, ACK, a short hold, BYE, 200) per CPU-second of the SIP stack, against SIPp's own
-// uac scenario: same rate, same hold, same SIPp uas on the other core. The stack makes every call a dialog with
-// transactions, timers and a recorded setup time, and is measured warm, as in a run of minutes; SIPp is measured whole,
-// since it has nothing to warm up. No media.
+// Benchmark `sip-calls`: complete calls (INVITE, 180, 200, ACK, a short hold, BYE, 200) per CPU-second of the SIP
+// stack, without media. The baseline is SIPp's uac scenario at the same rate and hold time, against the same SIPp uas
+// on the other core. The stack runs a full dialog for each call, with transactions, timers and a recorded setup time,
+// and is measured after a warm-up. SIPp needs no warm-up and is measured for its whole run.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -42,8 +42,8 @@ function sipp(lab: Lab, seconds: number): Contender {
     async run() {
       const uas = await startUas(lab, UAS_PORT);
       const { command, args } = uacCommand({ uasPort: UAS_PORT, port: UAC_PORT, rate: RATE_PER_S, calls, holdMs: HOLD_MS });
-      // The shell tells the CPU time of what it waited for; /proc forgets a process when it ends. Exit code 0: every
-      // call succeeded.
+      // The shell's `times` reports the CPU time of its child, which /proc no longer has after it exits. Exit code 0
+      // means that every call succeeded.
       const shell = lab.start('generator', '/bin/bash', ['-c', '"$@" >/dev/null 2>&1; echo "exit $?"; times', 'bash', command, ...args]);
       const exit = await shell.line((seconds + LIMIT_S) * 1000);
       await shell.line();
@@ -58,7 +58,7 @@ function sipp(lab: Lab, seconds: number): Contender {
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   requireSipp();
   const [rounds, seconds] = quick ? [1, 5] : [5, 8];
-  out(`${RATE_PER_S} calls a second held ${HOLD_MS} ms, against SIPp's uas; ${describeCores()}`);
+  out(`${RATE_PER_S} calls per second, each held for ${HOLD_MS} ms, against SIPp's uas; ${describeCores()}`);
   return withLab(async (lab) => {
     const [figure, baseline] = (await alternate([stack(lab, seconds), sipp(lab, seconds)], rounds, 'calls/CPU-second')) as [number, number];
     return { figure, unit: 'calls/CPU-second', baseline, reach: 0.7, reachIs: 'ratio', better: 'higher' };

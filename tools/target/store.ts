@@ -1,13 +1,13 @@
-// A store for the target to depend on, so that there is a dependency to take away. As clients of ZooKeeper do, the target
-// holds a session by heartbeats, notices late that it is lost, and needs a moment to come back. It stores nothing there.
-// The heartbeat is Redis's PING, so a real Redis serves as well as `serveStore`.
+// A mock dependency of the target, for testing dependency faults. Like a ZooKeeper client, the target holds a session
+// with heartbeats, detects its loss late, and needs a moment to reconnect. It stores nothing. The heartbeat is Redis's
+// PING, so a real Redis works as well as `serveStore`.
 
 import { once } from 'node:events';
 import { connect, createServer, type Server } from 'node:net';
 import type { Service } from './service.ts';
 
 const BEAT_MS = 250;
-/** So many without an answer end the session, or the attempt at one. */
+/** Number of unanswered heartbeats that end the session or the connection attempt. */
 const BEATS_MISSED_MAX = 6;
 
 export async function serveStore(host: string, port: number): Promise<Server> {
@@ -16,7 +16,7 @@ export async function serveStore(host: string, port: number): Promise<Server> {
   return server;
 }
 
-/** Keeps `service.isStoreGone` true to the facts, until the returned function is called. */
+/** Keeps `service.isStoreGone` up to date until the returned function is called. */
 export function holdStoreSession(service: Service, host: string, port: number): () => void {
   let missedCount = 0;
   const onAnswer = (): void => {
@@ -26,7 +26,7 @@ export function holdStoreSession(service: Service, host: string, port: number): 
   const dial = () => {
     missedCount = 0;
     service.isStoreGone = true;
-    // An error destroys the socket, which the next beat sees.
+    // An error destroys the socket, which the next heartbeat detects.
     return connect(port, host)
       .on('data', onAnswer)
       .on('error', () => {});

@@ -1,7 +1,7 @@
-// The embedded system under test: a small conference service (HTTP API and signalling rooms on fastify and ws, SIP and
-// H.323 with media, webcasts with live streams, WebRTC) for the demo and the tests. This file puts the parts together and
-// takes them down: on stop, requests in flight finish, room sockets are told to go away, calls are ended, and what is
-// left after drainMsMax is cut and counted.
+// The embedded system under test, for the demo and the tests: a small conferencing service with an HTTP API, signaling
+// rooms, SIP and H.323 with media, webcasts with live streams, and WebRTC. This file starts and stops its components.
+// On stop, requests in flight finish, room sockets are closed and calls are ended; whatever remains after drainMsMax is
+// terminated and counted.
 
 import type { Server } from 'node:http';
 import fastify, { type FastifyError, type FastifyInstance } from 'fastify';
@@ -21,7 +21,7 @@ import { Webcasts } from './webcast/webcasts.ts';
 import { stopWebrtc } from './webrtc/routes.ts';
 
 export interface StopReport {
-  /** What had to be cut because it was not done within drainMsMax. */
+  /** Requests and sockets that were terminated because they did not finish within drainMsMax. */
   requestsCut: number;
   socketsCut: number;
 }
@@ -29,25 +29,25 @@ export interface StopReport {
 export interface Target {
   readonly url: string;
   readonly wsUrl: string;
-  /** UDP and TCP, on the same host; null with `sip: 'off'`. */
+  /** UDP and TCP port on the same host, or null with `sip: 'off'`. */
   readonly sipPort: number | null;
-  /** TCP; null unless this port or the gatekeeper's was asked for. */
+  /** TCP port, or null unless this port or the gatekeeper's was requested. */
   readonly h323Port: number | null;
-  /** UDP; null unless it was asked for. */
+  /** UDP port, or null unless it was requested. */
   readonly gatekeeperPort: number | null;
   stats(): TargetStats;
-  /** Drains and closes; calling it again returns the same promise. */
+  /** Drains and closes the target. Repeated calls return the same promise. */
   stop(): Promise<StopReport>;
 }
 
 const BODY_BYTES_MAX = 65_536;
-/** A spike of connections waits here; Linux caps it at net.core.somaxconn (4096). */
+/** Accept queue for connection spikes. Linux caps it at net.core.somaxconn (4096). */
 const BACKLOG = 4096;
 
-/** Adds at most this much to a stop. */
+/** Adds at most this much time to a stop. */
 const IDLE_SWEEP_MS = 20;
 
-/** The HTTP side without a listening socket; tests may inject requests into it. */
+/** Builds the HTTP server without listening, so that tests can inject requests. */
 export function buildHttp(service: Service): FastifyInstance {
   const http = fastify({ logger: false, bodyLimit: BODY_BYTES_MAX, routerOptions: { ignoreTrailingSlash: true } });
   http.setErrorHandler((error: FastifyError, _request, reply) => {
@@ -74,7 +74,7 @@ async function stopAll({ service, http, server, door, streams, dialIn }: Parts):
   service.webcasts?.stop();
   door.goAway(CLOSE_CODES.goingAway, 'server is stopping');
   const closed = http.close();
-  // Kept-alive connections that were busy when the server closed become idle later, and would hold it open.
+  // Keep-alive connections that were busy when the server closed become idle later, and would keep it open.
   const stopSweeping = service.clock.every(IDLE_SWEEP_MS, () => server.closeIdleConnections());
   const isDrained = await service.clock.within(service.options.drainMsMax, closed);
   stopSweeping();
@@ -87,9 +87,7 @@ async function stopAll({ service, http, server, door, streams, dialIn }: Parts):
   return report;
 }
 
-/**
- * Starts a target; rejects with the system's error when it cannot listen, and with a list when the options are wrong.
- */
+/** Starts a target. Rejects with the system error if it cannot listen, and with a list of errors if the options are invalid. */
 export async function startTarget(options: Partial<TargetOptions> = {}, clock: Clock = systemClock): Promise<Target> {
   const checked = checkOptions(options);
   if (!checked.ok) throw new TypeError(checked.errors.join('; '));

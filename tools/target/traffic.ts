@@ -1,15 +1,15 @@
-// Carries out what gate.ts decided, for every request that is load: counts it, delays it, fails it, hangs it or cuts
-// it. One listener on the response's `close` is the single place where a request ends, whichever way it ended.
+// Applies the decision of gate.ts to every load request: counts it, and delays, fails, hangs or resets it. A single
+// listener on the response's `close` event records the end of a request, however it ended.
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { beginRequest, endRequest } from './counters.ts';
 import { admit, type Decision } from './gate.ts';
 import type { Service } from './service.ts';
 
-/** Valid as nothing: not JSON, not HTML, not complete. */
+/** A body that is invalid in every format. */
 export const GARBAGE = '{"id": <<\u0000garbage>>, [';
 
-/** Books a request of either kind (HTTP or upgrade) and decides its fate. */
+/** Counts an HTTP or upgrade request and decides how to treat it. */
 export function decide(service: Service): Decision {
   const nowMs = service.clock.nowMs();
   beginRequest(service.counters, nowMs);
@@ -24,9 +24,9 @@ export function decide(service: Service): Decision {
   return decision;
 }
 
-/** The JSON that goes with a refusal of the gate. */
+/** Returns the status and JSON body for a request that the gate rejects. */
 export function refusalOf(fate: 'error' | 'over_capacity' | 'store_gone'): { status: number; body: { error: string; message: string } } {
-  if (fate === 'store_gone') return { status: 503, body: { error: fate, message: 'the store does not answer' } };
+  if (fate === 'store_gone') return { status: 503, body: { error: fate, message: 'the store is not responding' } };
   return fate === 'error'
     ? { status: 503, body: { error: 'injected_error', message: 'this error was injected by errorRate' } }
     : { status: 429, body: { error: 'over_capacity', message: 'more requests than capacity, try again later' } };
@@ -38,7 +38,7 @@ function outcomeOf(reply: FastifyReply, fate: Decision['fate']): string {
   return fate === 'reset' ? 'reset' : 'aborted';
 }
 
-/** Fastify's onRequest hook for all routes that are load. */
+/** Fastify's onRequest hook for all load routes. */
 export function gateHook(service: Service) {
   return (request: FastifyRequest, reply: FastifyReply, proceed: () => void): void => {
     const decision = decide(service);

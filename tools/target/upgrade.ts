@@ -1,7 +1,7 @@
-// The door of the rooms: an HTTP upgrade of ws://HOST/rooms/MEETING?token=TOKEN becomes a room socket, or is refused
-// with an HTTP status (404 unknown meeting, 401 missing or wrong token, 400 no proper handshake). At ws://HOST/ anybody is
-// let in, and gets back what they send; ws://HOST/webcasts/ID is for viewers (webcast/), ws://HOST/sfu/ROOM for WebRTC
-// (webrtc/). An upgrade is load like any request: it passes the same gate and meets the same injected faults. RFC 6455 section 4.2.
+// Handles WebSocket upgrades (RFC 6455, section 4.2). ws://HOST/rooms/MEETING?token=TOKEN joins a room, or is rejected
+// with 404 (unknown meeting), 401 (missing or wrong token) or 400 (invalid handshake). ws://HOST/ is an open echo
+// service, ws://HOST/webcasts/ID is for viewers (webcast/), and ws://HOST/sfu/ROOM is for WebRTC (webrtc/). An upgrade
+// counts as load like any request, so it passes the same gate and gets the same injected faults.
 
 import { type IncomingMessage, type Server, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
@@ -20,10 +20,7 @@ const SFU = 'GET /sfu/:room';
 const routeOf = ({ url = '' }: IncomingMessage): string =>
   url.startsWith('/webcasts/') ? WEBCASTS : url.startsWith('/sfu/') ? SFU : ROOMS;
 
-/**
- * A longer frame ends the connection at once (close code 1009); up to here a message over the limit gets a polite
- * error.
- */
+/** A longer frame closes the connection immediately (close code 1009). Up to this size, a message over the limit gets an error reply. */
 const FRAME_BYTES_MAX = 2 * 1_048_576;
 
 interface Attempt {
@@ -48,7 +45,7 @@ function answer(attempt: Attempt, status: number, body: string, retryAfterSecond
 
 type Admission = { meetingId: string; participantId: string } | { status: number; error: string; message: string };
 
-/** Whom the address and the token of this upgrade let in, or why nobody. */
+/** Returns the participant that the URL and token identify, or the reason for rejection. */
 function admissionOf(service: Service, address: string): Admission {
   const url = URL.parse(address, 'http://target');
   const meetingId = /^\/rooms\/([^/]+)$/.exec(url?.pathname ?? '')?.[1];
@@ -57,10 +54,10 @@ function admissionOf(service: Service, address: string): Admission {
   if (!found.ok) return { status: 404, error: found.refusal, message: `there is no meeting ${meetingId}` };
   const participant = participantOfToken(found.value, url.searchParams.get('token'));
   if (participant !== undefined) return { meetingId, participantId: participant.id };
-  return { status: 401, error: 'wrong_token', message: 'token is missing or not of this meeting' };
+  return { status: 401, error: 'wrong_token', message: 'token is missing or does not belong to this meeting' };
 }
 
-/** Who reads too slowly is dropped, as in a room. */
+/** A client that reads too slowly is dropped, as in a room. */
 function echo({ options }: Service, webSocket: WebSocket): void {
   webSocket.on('error', () => {});
   webSocket.on('message', (data, isBinary) => {
@@ -69,7 +66,7 @@ function echo({ options }: Service, webSocket: WebSocket): void {
   });
 }
 
-/** The API reads ids decoded, so a socket's must be too; what cannot be decoded means itself. */
+/** The API decodes IDs, so socket URLs must be decoded too. Text that cannot be decoded is used as it is. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
@@ -78,7 +75,7 @@ function decoded(text: string): string {
   }
 }
 
-/** Viewers are many and mostly listen: their sockets are spared the layers of ws. */
+/** Viewers are numerous and mostly receive, so their sockets bypass the `ws` package. */
 function watch(attempt: Attempt): void {
   const { service, request, socket, head } = attempt;
   const { pathname, searchParams } = new URL(request.url ?? '/', 'http://target');
@@ -90,9 +87,8 @@ function watch(attempt: Attempt): void {
     head,
   );
   if (status === 101) endRequest(service.counters, WEBCASTS, '101');
-  else if (status === 401)
-    answer(attempt, 401, JSON.stringify({ error: 'wrong_token', message: 'token is missing or was given to nobody' }));
-  else answer(attempt, 400, JSON.stringify({ error: 'bad_request', message: 'not a proper WebSocket handshake' }));
+  else if (status === 401) answer(attempt, 401, JSON.stringify({ error: 'wrong_token', message: 'token is missing or invalid' }));
+  else answer(attempt, 400, JSON.stringify({ error: 'bad_request', message: 'not a valid WebSocket handshake' }));
 }
 
 async function confer(sockets: WebSocketServer, attempt: Attempt): Promise<void> {
@@ -156,7 +152,7 @@ function carryOut(sockets: WebSocketServer, attempt: Attempt, retryAfterSeconds:
       break;
     case 'hang':
       socket.once('close', () => endRequest(service.counters, routeOf(request), 'hung'));
-      // HTTP sockets are half-open and paused: unread and unended, the client's leaving would never be seen.
+      // HTTP sockets are half-open and paused. Without reading, the client's disconnect would never be detected.
       socket.once('end', () => socket.destroy());
       socket.resume();
       break;
@@ -164,28 +160,28 @@ function carryOut(sockets: WebSocketServer, attempt: Attempt, retryAfterSeconds:
 }
 
 export interface Door {
-  /** Sockets in rooms and sockets still being decided. */
+  /** Returns the number of upgraded and pending sockets. */
   openSockets(): number;
   goAway(code: number, reason: string): void;
   terminate(): void;
 }
 
-/** A client may reset at any moment before anybody takes over; `close` follows and is enough. */
+/** A client can reset before a handler takes over. The `close` event that follows is sufficient. */
 const ignored = (): void => {};
 
-/** On its own, so that what the listener keeps is the socket, and not the request that came with it. */
+/** A separate function, so that the listener retains only the socket and not its request. */
 function remember(raw: Set<Duplex>, socket: Duplex): void {
   raw.add(socket);
   socket.once('close', () => raw.delete(socket));
   socket.on('error', ignored);
 }
 
-/** Attaches the rooms and webcasts to the HTTP server. */
+/** Attaches the WebSocket upgrade handler to the HTTP server. */
 export function openDoor(service: Service, server: Server): Door {
   const sockets = new WebSocketServer({ noServer: true, perMessageDeflate: false, maxPayload: FRAME_BYTES_MAX });
   const raw = new Set<Duplex>();
   sockets.on('wsClientError', (_error, socket, request) => {
-    const body = JSON.stringify({ error: 'bad_request', message: 'not a proper WebSocket handshake' });
+    const body = JSON.stringify({ error: 'bad_request', message: 'not a valid WebSocket handshake' });
     answer({ service, request, socket, head: Buffer.alloc(0) }, 400, body);
   });
   server.on('upgrade', (request, socket, head) => {

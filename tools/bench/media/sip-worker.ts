@@ -1,4 +1,4 @@
-// Calls by the `sip` endpoint type in a real worker process, as a node runs it.
+// Makes calls with the `sip` endpoint type in a real worker process, as a node would run it.
 
 import type { Tally } from './deltas.ts';
 import type { Profile } from './engine-load.ts';
@@ -7,9 +7,9 @@ import { startLoadedWorker } from './loaded-worker.ts';
 
 export interface SipWorkerInit {
   readonly calls: number;
-  /** Of the server that is called; the host is the lab's. */
+  /** Port of the called server, on the benchmark's host. */
   readonly uasPort: number;
-  /** Where its answers send the media, when that is another port. */
+  /** Ports to which the server's answers direct the media, if they differ from `uasPort`. */
   readonly mediaPorts: readonly number[];
   readonly rampS: number;
   readonly audio: Extract<Profile, 'audio-80k'> | false;
@@ -29,13 +29,14 @@ function scenarioOf({ calls, uasPort, rampS, audio, localPorts, srtp }: SipWorke
   return JSON.stringify({ name: 'bench-calls', groups: { phones: { type: 'sip', load, behavior } } });
 }
 
-/** Throws when not nearly all calls stand: then nothing that is measured means anything. */
+/** Throws unless nearly all calls are established, because the measurements would otherwise be meaningless. */
 export function requireStanding(tally: Tally, calls: number, type: 'sip' | 'h323' = 'sip'): void {
   const standing = tally.level(`${type}_calls_active`);
-  if (standing < calls * 0.99) throw new Error(`of ${calls} calls ${standing} stand: ${JSON.stringify(tally.errors.slice(0, 3))}`);
+  if (standing < calls * 0.99)
+    throw new Error(`only ${standing} of ${calls} calls are established: ${JSON.stringify(tally.errors.slice(0, 3))}`);
 }
 
-/** Resolves when the worker has its load; the calls then come up over the ramp. */
+/** Resolves when the worker has received its load. The calls are then established during the ramp. */
 export const startSipWorker = (lab: Lab, init: SipWorkerInit): Promise<Program> =>
   startLoadedWorker(lab, {
     scenarioText: scenarioOf(init),

@@ -1,7 +1,7 @@
-// SIPp as a peer and as the thing compared with: its scenarios as files in the lab's folder, its processes. The
-// scenarios are SIPp's own uas and uac (`sipp -sd`), with the least change that media needs: the answer names the
-// echo's port, and the caller plays a file with rtp_stream. Verified with SIPp 3.6.1 under strace: its rtp_stream sends
-// from one socket for all calls and never reads it, so SIPp's caller pays for sending only.
+// Runs SIPp as a peer and as the baseline. The scenarios are SIPp's built-in uas and uac (`sipp -sd`) with minimal
+// changes for media: the answer names the echo port, and the caller plays a file with rtp_stream. As verified with SIPp
+// 3.6.1 under strace, rtp_stream sends from one socket for all calls and never reads it, so SIPp's caller pays only for
+// sending.
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -9,22 +9,22 @@ import { join } from 'node:path';
 import { HOST, type Lab, type Program, sleep } from './lab.ts';
 
 const sippPath = '/usr/bin/sipp';
-/** With the kernel's default SIPp loses messages from about 3,000 calls a second on. */
+/** With the kernel's default buffer, SIPp loses messages above about 3,000 calls per second. */
 const BUFFER_BYTES = 4_000_000;
 const START_MS = 500;
 const COMMON = ['-nostdin', '-i', HOST, '-buff_size', BUFFER_BYTES];
 
-/** Throws with what to do when SIPp is not there. */
+/** Throws with installation instructions if SIPp is missing. */
 export function requireSipp(): void {
   if (!existsSync(sippPath)) throw new Error('SIPp is not installed (apt-get install sip-tester)');
 }
 
-/** SIPp prints it and exits with 99. */
+/** SIPp prints the scenario and exits with code 99. */
 const embedded = (name: 'uac' | 'uas'): string => spawnSync(sippPath, ['-sd', name], { encoding: 'utf8' }).stdout;
 
-/** Replaces what must be there exactly once; another SIPp's scenario may differ. */
+/** Replaces text that must occur exactly once, because the scenario of another SIPp version may differ. */
 function replaced(text: string, from: string, to: string): string {
-  if (text.split(from).length !== 2) throw new Error(`SIPp's own scenario does not have ${from} once`);
+  if (text.split(from).length !== 2) throw new Error(`SIPp's built-in scenario does not contain ${from} exactly once`);
   return text.replace(from, to);
 }
 
@@ -34,14 +34,14 @@ function write(lab: Lab, name: string, content: string | Uint8Array): string {
   return path;
 }
 
-/** Answers with the caller's own key, so that what an echo sends back is authentic. */
+/** Answers with the caller's own key, so that echoed packets pass SRTP authentication. */
 function withSdes(uas: string): string {
   const invite = '<recv request="INVITE" crlf="true">';
   const keeping = `${invite}<action><ereg regexp="a=crypto:[ -~]*" search_in="msg" check_it="true" assign_to="key"/></action>`;
   return replaced(replaced(uas, invite, keeping), 'RTP/AVP 0', 'RTP/SAVP 0\n[$key]');
 }
 
-/** SIPp's uas; with `mediaPort` its answer sends the media there instead of to SIPp. Ready when this resolves. */
+/** Starts SIPp's uas and resolves when it is ready. With `mediaPort`, its answer directs the media to that port instead of to SIPp. */
 export async function startUas(lab: Lab, port: number, mediaPort?: number, srtp: 'off' | 'sdes' = 'off'): Promise<Program> {
   const text = srtp === 'sdes' ? withSdes(embedded('uas')) : embedded('uas');
   const scenario =
@@ -57,21 +57,21 @@ export async function startUas(lab: Lab, port: number, mediaPort?: number, srtp:
 export interface SippCalls {
   readonly uasPort: number;
   readonly port: number;
-  /** Calls a second. */
+  /** Calls per second. */
   readonly rate: number;
   readonly calls: number;
   readonly holdMs: number;
 }
 
-/** SIPp's uac without media: `calls` calls, then it ends. */
+/** Returns the command for SIPp's uac without media, which exits after `calls` calls. */
 export function uacCommand({ uasPort, port, rate, calls, holdMs }: SippCalls): { command: string; args: readonly (string | number)[] } {
   const args = ['-sn', 'uac', ...COMMON, '-p', port, '-r', rate, '-m', calls, '-l', calls, '-d', holdMs, `${HOST}:${uasPort}`];
   return { command: sippPath, args };
 }
 
-/** SIPp's uac that plays audio in every call. */
+/** Starts SIPp's uac, which plays audio in every call. */
 export function startUacWithAudio(lab: Lab, { uasPort, port, rate, calls, holdMs }: SippCalls): Program {
-  // A second of mu-law silence; what is in it does not matter.
+  // One second of mu-law silence. The content does not matter.
   const file = write(lab, 'second.ulaw', new Uint8Array(8000).fill(0xff));
   const play = `<nop><action><exec rtp_stream="${file},-1,0"/></action></nop>\n  <pause/>`;
   const withPort = replaced(embedded('uac'), 'm=audio [media_port]', 'm=audio [rtpstream_audio_port]');

@@ -1,11 +1,11 @@
-// What one node holds of the log, written where all threads can read it: a row of numbers per node in shared memory. A
-// row says how many entries the node holds and their digest (the XOR of core/log.ts, here kept apart so that the core
-// need not be asked), and which of them are its own. The swarm holds one log when every row shows the union of all own
-// entries. Rows are written by one thread and polled by another; a torn read shows as "not yet" and is read again.
+// Tracks each node's copy of the log in shared memory that all threads can read, as one row of numbers per node. A row
+// has the count and XOR digest of the node's entries, and the same for the entries that it wrote. The swarm has
+// converged when every row equals the union of all written entries. One thread writes a row and another polls it; a
+// torn read looks like "not yet converged" and is repeated.
 
 import type { Entry } from '../../../node/core/messages.ts';
 
-/** Columns of a row. Times are monotonic ms of this machine; 0 = not yet. */
+/** The columns of a row. Times are monotonic milliseconds on this machine, or 0 if the event has not occurred. */
 const FIELDS = [
   'entries',
   'digest',
@@ -41,7 +41,7 @@ export function readRows(rows: SharedArrayBuffer): Row[] {
   });
 }
 
-/** True when every node holds exactly the union of what all have written. */
+/** Returns true if every node has exactly the union of all written entries. */
 export function isOneLog(rows: readonly Row[]): boolean {
   let entries = 0;
   let digest = 0;
@@ -54,11 +54,11 @@ export function isOneLog(rows: readonly Row[]): boolean {
 
 export interface Ledger {
   add(entries: readonly Entry[]): void;
-  /** Hashes of everything held, sorted: the check that no digest can fool. */
+  /** Returns the sorted hashes of all entries, for a check that does not rely on digests. */
   hashes(): string[];
-  /** `${shard}.${epoch}` of every claim held, as often as it was claimed. */
+  /** Returns `${shard}.${epoch}` for every claim, including duplicates. */
   claims(): string[];
-  /** Why this node ended the run; empty if it has not. */
+  /** Returns why this node ended the run, or '' if it has not. */
   ending(): string;
 }
 

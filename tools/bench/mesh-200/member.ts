@@ -1,8 +1,7 @@
-// One node of the benchmark, composed like commands/parts/compose-node.ts does it: real mesh on loopback, real codecs,
-// real signatures and checks, the real core in the real runtime (startNode), plan fetched from peers and expanded.
-// Three parts are stand-ins: the store keeps its bytes in memory (two hundred databases that sync to one disk would
-// measure the disk), the worker answers at once instead of being a process, and the log file and run folder are not
-// written. Entries that reach the run folder, own and others', go into the ledger.
+// One node of the benchmark, assembled like a real node: the real mesh on loopback, codecs, signatures, core and
+// runtime (startNode), with the plan fetched from peers. Three parts are mocks: the store is in memory (200 databases
+// syncing to one disk would measure the disk), the worker responds immediately instead of being a process, and no log
+// file or run folder is written. All entries that reach the run folder go to the log tracker.
 
 import { randomBytes } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
@@ -31,7 +30,7 @@ export interface SwarmFacts {
   readonly nodes: number;
   readonly shards: number;
   readonly rows: SharedArrayBuffer;
-  /** Scenario bundles are unpacked here. */
+  /** Folder into which scenario bundles are extracted. */
   readonly folder: string;
 }
 
@@ -42,9 +41,8 @@ export interface Member {
 }
 
 /**
- * The defaults but for the leases: two hundred nodes that share two cores are as slow together as none of them is on a
- * machine of its own, and leases of seconds would measure who gets the CPU. What is sent, and how often, stays the
- * same.
+ * The default timing with longer leases. 200 nodes on two cores are much slower than on separate machines, so short
+ * leases would measure CPU scheduling. The messages and their frequency are unchanged.
  */
 const TIMING: Omit<Timing, 'statusReportMs'> = {
   ...DEFAULT_TIMING,
@@ -54,18 +52,15 @@ const TIMING: Omit<Timing, 'statusReportMs'> = {
   formMsMax: 300_000,
 };
 
-/**
- * A handshake is ten round trips, and each waits for the work of all other nodes: given up and begun again, it would
- * never end.
- */
+/** A handshake takes ten round trips, each delayed by the work of all other nodes. With the normal timeouts it would be retried forever. */
 const PATIENT: Partial<MeshLimits> = { dialMsMax: 60_000, requestMsMax: 60_000 };
 
-/** Room for the whole plan on a handful of nodes: placing is not what is measured. */
+/** Enough capacity for a few nodes to hold the whole plan, because placement is not being measured. */
 const CORES = 64;
 
 const NO_LOG: RuntimeLog = { info: () => {}, warn: () => {}, error: () => {}, flush: () => {}, tail: () => [] };
 
-/** Node 0 is the seed: a witness that coordinates and claims nothing. */
+/** Node 0 is the seed: a witness that coordinates and claims no shards. */
 export async function startMember(swarm: SwarmFacts, index: number, seeds: readonly string[]): Promise<Member> {
   const isSeed = index === 0;
   const self = identityFromSeed(randomBytes(32));
@@ -173,7 +168,7 @@ function ledgerFolder(path: string, ledger: Ledger): RunFolder {
   };
 }
 
-/** Answers setup, provisioning, stops and teardown at once and runs no load. */
+/** A mock worker that responds immediately to setup, provisioning, stop and teardown, and runs no load. */
 const standInWorker: SpawnWorker = (_index, handlers: WorkerHandlers) => {
   const say = (message: FromWorker): void => void setImmediate(() => handlers.message(message));
   return {

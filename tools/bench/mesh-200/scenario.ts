@@ -1,6 +1,6 @@
-// The run that the swarm of this benchmark forms for: 20,000 endpoints in 1,000 meetings, all from T0 on, which expands
-// to 440 shards. Its target is never contacted, because the workers are stand-ins; everything before them is real, the
-// operator's signature included.
+// The scenario of this benchmark: 20,000 endpoints in 1,000 meetings, all starting at T0, which expands to 440 shards.
+// Its target is never contacted, because the workers are mocks. Everything before the workers is real, including the
+// operator's signature.
 
 import type { Identity } from '../../../node/adapters/identity.ts';
 import { makeManifest, sign } from '../../../node/commands/parts/operator.ts';

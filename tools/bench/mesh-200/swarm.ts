@@ -1,5 +1,6 @@
-// The main thread's side: starts the threads, forms one swarm over them, waits until every node holds the same log with
-// the whole plan claimed, then watches it idle for some seconds. Nothing is hurried: timing is the product's default.
+// The main thread of the benchmark. It starts the worker threads, forms one swarm across them, waits until every node
+// has the same log with the whole plan claimed, and then observes the idle swarm for a few seconds. Heartbeat and
+// report intervals are the product's defaults.
 
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -16,17 +17,17 @@ import type { Ask, Checked } from './thread.ts';
 
 export interface SwarmRun {
   readonly nodes: number;
-  /** Last hello written -> every node holds the same log, with every shard claimed. */
+  /** Time from the last hello until every node has the same log, with every shard claimed. */
   readonly convergedMs: number;
-  /** From the last hello; negative = before it. */
+  /** Times relative to the last hello. Negative values precede it. */
   readonly milestones: Readonly<Record<'first hello' | 'elected' | 'roster sealed' | 'last claim written' | 'claims held by all', number>>;
-  /** Of all threads, from the last hello to convergence. */
+  /** CPU time of all threads, from the last hello to convergence. */
   readonly cpuMs: number;
   readonly entries: number;
   readonly logBytes: number;
   readonly shards: number;
   readonly endpoints: number;
-  /** By node, 0 is the coordinating seed: up to convergence, and per second afterwards. */
+  /** Counters by node, where 0 is the coordinating seed: totals until convergence, and rates per second afterwards. */
   readonly forming: readonly MeshCounters[];
   readonly idlePerS: readonly MeshCounters[];
 }
@@ -34,7 +35,7 @@ export interface SwarmRun {
 export interface SwarmRunInit {
   readonly nodes: number;
   readonly threads: number;
-  /** How long the formed swarm is watched. */
+  /** Time for which the formed swarm is observed. */
   readonly idleMs: number;
   readonly limitMs: number;
 }
@@ -132,15 +133,12 @@ async function untilOneLog(rows: SharedArrayBuffer, shards: number, limitMs: num
     const now = readRows(rows);
     const isClaimed = now.reduce((sum, row) => sum + row.ownClaims, 0) >= shards && now.every((row) => row.claimsHeld >= shards);
     if (isClaimed && isOneLog(now)) return now;
-    if (monotonicNowMs() > limitMs) throw new Error(`no common log in time: ${describeRows(now, shards)}`);
+    if (monotonicNowMs() > limitMs) throw new Error(`the logs did not converge in time: ${describeRows(now, shards)}`);
     await pause(POLL_MS);
   }
 }
 
-/**
- * Nodes may agree on the claims before everybody is ready: only once the start is decided, and known, is there nothing
- * left to tell.
- */
+/** Nodes can agree on the claims before all are ready. The swarm is idle only after the start has been decided and replicated. */
 async function untilRunning(rows: SharedArrayBuffer, threads: readonly Thread[], limitMs: number): Promise<void> {
   for (;;) {
     const now = readRows(rows);
@@ -149,7 +147,7 @@ async function untilRunning(rows: SharedArrayBuffer, threads: readonly Thread[],
       const endings = await Promise.all(threads.map((thread) => thread.ask<string>({ ask: 'ending' })));
       throw new Error(`the coordinator ended the run: ${endings.join('')}`);
     }
-    if (monotonicNowMs() > limitMs) throw new Error('one log, but no start was decided in time');
+    if (monotonicNowMs() > limitMs) throw new Error('the logs converged, but the start was not decided in time');
     await pause(POLL_MS);
   }
 }
@@ -180,7 +178,7 @@ async function countersOf(threads: readonly Thread[], nodes: number): Promise<{ 
   const shares = await Promise.all(threads.map((thread) => thread.ask<[number, MeshCounters][]>({ ask: 'counters' })));
   const counters: MeshCounters[] = [];
   for (const [index, each] of shares.flat()) counters[index] = each;
-  if (counters.length !== nodes) throw new Error(`${counters.length} of ${nodes} nodes answered`);
+  if (counters.length !== nodes) throw new Error(`only ${counters.length} of ${nodes} nodes responded`);
   return { atMs: monotonicNowMs(), counters };
 }
 
@@ -190,7 +188,7 @@ function perSecond(before: MeshCounters, after: MeshCounters, elapsedMs: number)
   return rates;
 }
 
-/** The whole sets, not their digests: one log everywhere, and every shard in it once. */
+/** Compares the full sets rather than their digests: every node must have the same log, with each shard claimed once. */
 async function checkAll(threads: readonly Thread[], shards: number): Promise<void> {
   const checked = (await Promise.all(threads.map((thread) => thread.ask<Checked[]>({ ask: 'verify' })))).flat();
   const logs = new Set(checked.map(({ logHash }) => logHash));

@@ -1,6 +1,5 @@
-// One thread of the benchmark: hosts a share of the swarm's nodes and does what the main thread asks, one answer for
-// each question. The nodes know nothing of threads; all of them speak over TCP on loopback, also with neighbours in the
-// same thread.
+// One worker thread of the benchmark. It hosts a subset of the swarm's nodes and sends one response to each request of
+// the main thread. The nodes are unaware of threads and all communicate over TCP on loopback, even within a thread.
 
 import { createHash } from 'node:crypto';
 import { parentPort, workerData } from 'node:worker_threads';
@@ -18,16 +17,15 @@ export type Ask =
 
 export interface Checked {
   readonly index: number;
-  /** sha-256 over the sorted hashes of all entries held. */
+  /** SHA-256 of the sorted hashes of all entries that the node has. */
   readonly logHash: string;
   readonly claims: number;
   readonly claimsTwice: number;
 }
 
 /**
- * Nodes of this thread that are joining at the same time. The next one starts when one of them has its connection to
- * the seed: hundreds of handshakes begun in one second on two cores end in time-outs, which no swarm on machines of its
- * own would see.
+ * Maximum nodes of this thread that join concurrently. The next starts when one has connected to the seed. Hundreds of
+ * simultaneous handshakes on two cores would time out, which does not happen on separate machines.
  */
 const JOINING_MAX = 8;
 const JOIN_MS_MAX = 60_000;
@@ -67,7 +65,7 @@ export class Share {
     }
   }
 
-  /** Answers the addresses of the first node started. */
+  /** Returns the addresses of the first node started. */
   async #start(indexes: number[], seeds: readonly string[]): Promise<readonly string[]> {
     const [first] = indexes;
     const startNext = async (): Promise<void> => {

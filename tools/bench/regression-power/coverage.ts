@@ -1,4 +1,5 @@
-// How often a 95 % interval holds the truth: means of two runs of one target, whose seconds wander by 5 % as AR(1).
+// Measures how often a 95% confidence interval contains the true value. It compares the means of two runs of the same
+// target, whose per-second values drift by 5% as an AR(1) process.
 
 import { createRng } from '../../../node/base/rng.ts';
 import { exactly } from '../../../node/report/compare-chance.ts';
@@ -7,7 +8,7 @@ import { BLOCKS } from '../../../node/report/compare-profile.ts';
 import { mean } from '../../../node/report/numbers.ts';
 import { noiseOf } from '../kit/planted-steps.ts';
 
-/** Left out at the start, so that a run begins wherever the target has wandered to. */
+/** Burn-in that is discarded, so that a run starts in the stationary distribution. */
 const LEAD_S = 200;
 
 function meanOf(values: readonly number[]): BlockFigure {
@@ -17,7 +18,10 @@ function meanOf(values: readonly number[]): BlockFigure {
   return { ...exactly(value), pulls: blocks.map((level) => (level - value) / BLOCKS) };
 }
 
-/** A share of `pairs`. `seconds`: a multiple of BLOCKS. `correlation`: of each second with the next. */
+/**
+ * Returns the coverage as a fraction of `pairs`. `seconds` must be a multiple of BLOCKS, and `correlation` is the
+ * lag-one autocorrelation.
+ */
 export function coverageOf(pairs: number, seconds: number, correlation: number): number {
   const rng = createRng(1);
   const rule = { ...confidenceOf(0.05, seconds * 1000), isShare: false, isGate: false };

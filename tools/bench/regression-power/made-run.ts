@@ -1,6 +1,7 @@
-// A simulated run whose truth is known, through the real histograms, summary and profile. Two requests with log-normal
-// times (sigma 0.3); the load ramps up over the first fifth, and times grow by half with it; the target's speed wanders
-// by 2 %, each second keeping 0.8 of the one before (AR(1)); one request in 500 fails.
+// A synthetic run with known ground truth, processed by the real histograms, summary and profile. It has two requests
+// with log-normal latency (sigma 0.3), and one request in 500 fails. The load ramps up over the first fifth of the run,
+// and latency grows by half with it. The target's speed drifts by 2% as an AR(1) process with a coefficient of 0.8 per
+// second.
 
 import { createRng } from '../../../node/base/rng.ts';
 import { absorb, createAggregate } from '../../../node/report/aggregate.ts';
@@ -29,15 +30,15 @@ export const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP
 export interface MadeRunInit {
   readonly seed: number;
   readonly seconds: number;
-  /** How many times as long `buy` takes in this second. */
+  /** Factor by which `buy` is slower in this second. */
   readonly slowerAt?: (second: number) => number;
   readonly wander?: number;
-  /** Whether all of `buy` fails in this second. */
+  /** Whether every `buy` request fails in this second. */
   readonly isDownAt?: (second: number) => boolean;
-  /** Further series of this second. */
+  /** Additional series for this second. */
   readonly seriesAt?: (second: number) => readonly Series[];
   readonly latenessMs?: number;
-  /** The level of a gauge `queue` in this second. */
+  /** The value of the gauge `queue` in this second. */
   readonly queueAt?: (second: number) => number;
 }
 

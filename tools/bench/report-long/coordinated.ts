@@ -1,5 +1,6 @@
-// A run folder as a coordinator leaves it: the program's own collector gets every window of the simulated run, and judges
-// it. Its clock leaps from window to window, and goes at the real pace in between, so that it sees what its work costs.
+// Produces a run folder as a coordinator would: the real collector receives every window of the simulated run and
+// evaluates it. Its clock jumps from window to window and runs at real speed in between, so that the collector sees the
+// cost of its own work.
 
 import { programVersion } from '../../../node/commands/parts/program-version.ts';
 import { Collector } from '../../../node/runtime/collector.ts';
@@ -17,7 +18,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 const logged: RuntimeLog['info'] = (fields, message) => tell(`  coordinator: ${message} ${JSON.stringify(fields)}`);
 const log: RuntimeLog = { info: nothing, warn: logged, error: logged, flush: nothing, tail: () => [] };
 
-/** Processor time, so that other work on the machine does not count. */
+/** Uses CPU time, so that other work on the machine does not count. */
 function workedMs(): number {
   const { user, system } = process.threadCpuUsage();
   return (user + system) / 1000;
@@ -44,7 +45,7 @@ function createLeapingClock(): RuntimeClock & { leapTo(atMs: number): void } {
   };
 }
 
-/** `beforeVerdict` finds the folder as if the coordinator had died then. */
+/** `beforeVerdict` sees the folder as it would be if the coordinator died at that point. */
 export async function coordinate(folder: string, simulated: SimulatedRun, beforeVerdict = nothing): Promise<void> {
   const { state, plan, manifest, lostAtMs, windows, end } = simulated;
   const types = [{ type: 'http', metrics: METRICS }];
@@ -96,6 +97,6 @@ export async function coordinate(folder: string, simulated: SimulatedRun, before
     stallMs = Math.max(stallMs, workedMs() - beganMs);
   }
   await judged;
-  tell(`  coordinator: its longest stall while it judged ${Math.round(stallMs)} ms`);
+  tell(`  coordinator: longest stall during evaluation ${Math.round(stallMs)} ms`);
   runFolder.close();
 }

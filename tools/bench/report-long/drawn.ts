@@ -1,6 +1,7 @@
-// What the simulator does not know of a window, drawn: 40 metrics (10 trends of 50 log-normal samples, 20 counters, 5
-// rates, 5 gauges), the rows of levels and of the machine, health, and now and then errors. Encoding millions of windows
-// would take longer than folding them, so their series come encoded from a pool, large enough for dense histograms.
+// Generates the random window contents that the simulator does not provide: 40 metrics (10 trends of 50 log-normal
+// samples, 20 counters, 5 rates, 5 gauges), the load level and machine rows, health data, and occasional errors.
+// Encoding millions of windows would take longer than aggregating them, so the series come from a pre-encoded pool that
+// is large enough to produce dense histograms.
 
 import { decode, encode } from '@ipld/dag-cbor';
 import { createRng, type Rng } from '../../../node/base/rng.ts';
@@ -13,7 +14,7 @@ import { groupName } from '../../sim/load-windows.ts';
 
 const POOL = 2000;
 const SAMPLES = 50;
-/** Of an encoded window. */
+/** Index of the series field in an encoded window. */
 const SERIES_FIELD = 4;
 const group = groupName(0);
 
@@ -49,7 +50,7 @@ function drawSeries(rng: Rng): Series[] {
   ];
 }
 
-/** For a simulated window: what gives its payload, with other series at each call. */
+/** For a simulated window, returns a function that generates its payload, with different series on each call. */
 export function createDrawer(any: Window): (window: Window) => () => Uint8Array {
   const rng = createRng(1);
   const pool = Array.from({ length: POOL }, () =>
@@ -60,7 +61,7 @@ export function createDrawer(any: Window): (window: Window) => () => Uint8Array 
     const health = { ...window.health, cpuCores: 0.5 + rng.float(), memoryMb: 200 + rng.below(20), loopDelayMsMax: 10 * rng.float() };
     const errors = hasLoad && rng.float() < 0.1 ? [{ side: 'target', group, cause: 'reset', count: 1, example: 'drawn' } as const] : [];
     const bare = encodeWindow({ ...window, health, errors });
-    // There stands the one byte of an empty list.
+    // Offset of the single byte that encodes the empty series list.
     const at = encode(decode<unknown[]>(bare).slice(0, SERIES_FIELD)).length;
     return () => (hasLoad ? Buffer.concat([bare.subarray(0, at), pool[rng.below(POOL)]!, bare.subarray(at + 1)]) : bare);
   };

@@ -1,6 +1,7 @@
-// The course of the long run. The simulator plays a seed and seven load nodes for the whole time, with the real protocol:
-// forming, claims, drifting clocks, a node that is lost for good near the end, and its shards taken over. Each of the
-// seven then stands for many, with the same window times and load: the protocol of 700 nodes is not played.
+// Simulates the control plane of the long run. The simulator runs a seed and seven load nodes for the whole duration
+// with the real protocol: forming, claims, clock drift, and the permanent loss of a node near the end with the takeover
+// of its shards. Each of the seven is then copied many times, with the same window times and load, so the protocol of
+// 700 nodes is not simulated.
 
 import { createHash } from 'node:crypto';
 import type { NodeId } from '../../../node/core/messages.ts';
@@ -21,11 +22,11 @@ const SHARD_ENDPOINTS = 25;
 const REGIONS = ['eu-west', 'us-east', 'us-west', 'ap-south'];
 
 export interface SimulatedRun extends Pick<SimSpec, 'plan' | 'manifest'> {
-  /** The coordinator's, when it judged. */
+  /** The coordinator's state when it evaluated the run. */
   readonly state: NodeState;
   readonly end: JudgeInput;
   readonly lostAtMs: ReadonlyMap<NodeId, number>;
-  /** By time, without series, each with the nodes that send it. */
+  /** Windows in time order, without series, each with the nodes that send it. */
   readonly windows: readonly { readonly window: Window; readonly nodes: readonly NodeId[] }[];
 }
 
@@ -88,7 +89,7 @@ function play(spec: SimSpec): { world: World; judge: SimNode; state: NodeState; 
   const { failure } = runSeed(spec.seed, {
     spec,
     sabotage: {
-      // Only looks on.
+      // Only observes the effects.
       effects(effects, _event, judge, world) {
         const end = effects.start.find((start) => start.what === 'judge');
         if (end !== undefined) judged = { world, judge, state: judge.state!, end };
@@ -104,7 +105,7 @@ function play(spec: SimSpec): { world: World; judge: SimNode; state: NodeState; 
 export function simulate(copies: number, seconds: number): SimulatedRun {
   const spec = specOf(seconds * 1000);
   const { world, judge, state, end } = play(spec);
-  // As long as real ids are.
+  // The same length as real node IDs.
   const idOf = (name: string): NodeId => createHash('sha256').update(name).digest('hex').slice(0, 52);
   const copiesOf = (node: NodeId): NodeId[] =>
     node === 'seed' ? [node] : Array.from({ length: copies }, (_, copy) => idOf(`${node} ${copy}`));
@@ -126,7 +127,7 @@ export function simulate(copies: number, seconds: number): SimulatedRun {
     state: {
       ...state,
       chain: { ...state.chain, phase: 'running', roster, down: new Set([...state.chain.down.keys()].flatMap(copiesOf)) },
-      // Copies share their claims: with no author known, all count.
+      // Copies share their claims. With no known author, all their windows count.
       facts: { ...state.facts, hellos, done: widened(state.facts.done), claims: new Map() },
     },
     end: { ...end, missing: end.missing.flatMap((gap) => copiesOf(gap.node).map((node) => ({ ...gap, node }))) },

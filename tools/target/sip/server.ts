@@ -1,5 +1,5 @@
-// The SIP side of the target, put together and taken down: the port and the bridge. On stop every call gets its BYE, and
-// the answers get drainMsMax to come.
+// Starts and stops the SIP side of the target: its listener and its bridge. On stop, every call gets a BYE, and the
+// responses have drainMsMax to arrive.
 
 import type { CallComponents, CallServer } from '../calls/dial-in.ts';
 import { drain } from '../clock.ts';
@@ -11,7 +11,7 @@ import { sweepRegistrar } from './registrar.ts';
 
 const SWEEP_MS = 1_000;
 
-/** Rejects with the system's error when the port cannot be had. */
+/** Rejects with the system error if the port cannot be bound. */
 export async function startSip({ service, network, media, host }: CallComponents): Promise<CallServer> {
   const { clock, options } = service;
   const onMessage: ListenerInit['onMessage'] = (message, from) => receiveMessage(bridge, message, from);

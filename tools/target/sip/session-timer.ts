@@ -1,23 +1,23 @@
-// Session timers as the called side keeps them (RFC 4028, sections 7 and 9): honoured when the caller asks, never asked
-// for. Who is to refresh is the caller's choice, else the caller. When it is us we send UPDATE at half the interval;
-// when a refresh does not come, the call ends.
+// Session timers on the called side (RFC 4028, sections 7 and 9). They are honored if the caller requests them, but
+// never requested. The caller chooses the refresher, and is the default. As the refresher, the target sends UPDATE at
+// half the interval; if a refresh does not arrive, the call ends.
 
 import { parseSessionExpires, tokenList } from '../../../node/wire/sip/headers.ts';
 import { headerOf, type SipHeader, type SipMessage, type SipRequest } from '../../../node/wire/sip/message.ts';
 import type { Bridge } from './bridge.ts';
 import { type Call, clearTimer, hangUp, sendInDialog, setTimer } from './call.ts';
 
-/** RFC 4028, section 5: never less. */
+/** The minimum session interval (RFC 4028, section 5). */
 export const MIN_SE_S = 90;
 
 export interface SessionTimer {
   readonly seconds: number;
-  /** As in the header of the answer: the caller is the UAC of its own request. */
+  /** As in the response header, where the caller is the UAC. */
   readonly refresher: 'uac' | 'uas';
   readonly headers: readonly SipHeader[];
 }
 
-/** What a request asks for: null nothing, 422 too short an interval. A header that cannot be read asks for nothing. */
+/** Returns the timer that a request asks for, null for none, or 422 if the interval is too short. An unparsable header counts as none. */
 export function sessionTimerOf(request: SipRequest): SessionTimer | null | 422 {
   const value = headerOf(request, 'session-expires');
   const asked = value === undefined ? null : parseSessionExpires(value);
@@ -30,7 +30,7 @@ export function sessionTimerOf(request: SipRequest): SessionTimer | null | 422 {
   return { seconds, refresher, headers: refresher === 'uac' ? [header, { name: 'require', value: 'timer' }] : [header] };
 }
 
-/** Section 10: the side that waits ends the session a little before it expires. */
+/** Section 10: the side that is not refreshing ends the session shortly before it expires. */
 function expireLater(bridge: Bridge, call: Call, seconds: number): void {
   const waitMs = (seconds - Math.min(32, seconds / 3)) * 1000;
   setTimer(
@@ -63,7 +63,7 @@ function refreshLater(bridge: Bridge, call: Call, seconds: number): void {
   );
 }
 
-/** Starts again after a 2xx to INVITE or UPDATE; null: without a timer from now on. */
+/** Restarts the timer after a 2xx to INVITE or UPDATE. Null disables it. */
 export function startSessionTimer(bridge: Bridge, call: Call, timer: SessionTimer | null): void {
   if (timer === null) clearTimer(call, 'session');
   else if (timer.refresher === 'uac') expireLater(bridge, call, timer.seconds);

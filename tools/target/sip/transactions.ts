@@ -1,7 +1,7 @@
-// Server and client transactions (RFC 3261, section 17; RFC 6026), as little of them as a server needs that answers
-// everything itself. A request seen again is answered as before and reaches nobody; a final answer to an INVITE is sent
-// until its ACK comes (2xx: call.ts's part, as they belong to the call). Our own requests are sent until they are
-// answered. What requests mean is the dispatcher's part.
+// Minimal SIP server and client transactions (RFC 3261, section 17; RFC 6026) for a server that responds to everything
+// itself. A retransmitted request gets the previous response and is not passed on. A final non-2xx response to an
+// INVITE is retransmitted until its ACK arrives (call.ts handles 2xx), and outgoing requests are retransmitted until
+// they get a response. The dispatcher interprets the requests.
 
 import type { SipRequest, SipResponse } from '../../../node/wire/sip/message.ts';
 import { isUniqueBranch } from '../../../node/wire/sip/via.ts';
@@ -14,38 +14,41 @@ import { LIFETIME_MS, repeat, T2_MS } from './repeat.ts';
 export interface ServerTransaction {
   readonly key: string;
   readonly request: SipRequest;
-  /** Where the request came from, and where its responses go. */
+  /** The flow on which the request arrived, and the flow for its responses. */
   readonly from: Flow;
   readonly flow: Flow;
-  /** Of the last response, 0 before. */
+  /** Status of the last response, or 0. */
   status: number;
   response: Uint8Array | null;
   stop: () => void;
-  /** What a CANCEL does: null when it comes too late, or changes nothing. */
+  /** Handler for a CANCEL. Null if a CANCEL would come too late or have no effect. */
   onCancel: (() => void) | null;
 }
 
 export interface Transactions {
-  /** The transaction of a new request; null when it was seen before and is dealt with, or when there are too many. */
+  /**
+   * Returns the transaction of a new request. Returns null for a retransmission, which is handled here, or if there are
+   * too many transactions.
+   */
   accept(request: SipRequest, from: Flow): ServerTransaction | null;
-  /** Never to be answered, only remembered as long as others. */
+  /** Leaves a transaction unanswered, but remembers it for the usual time. */
   ignore(transaction: ServerTransaction): void;
-  /** The INVITE that a CANCEL or an ACK of a refusal is about. */
+  /** Returns the INVITE transaction that a CANCEL, or the ACK of a rejection, refers to. */
   inviteOf(request: SipRequest): ServerTransaction | undefined;
   respond(transaction: ServerTransaction, parts: ResponseParts): Uint8Array;
-  /** Sends a request of ours and tells its final answer, null when none came. */
+  /** Sends a request and reports its final response, or null on timeout. */
   request(branch: string, bytes: Uint8Array, flow: Flow, onEnd: (response: SipResponse | null) => void): void;
-  /** False for a response to nobody. */
+  /** Returns false if the response matches no transaction. */
   receiveResponse(response: SipResponse): boolean;
   pendingRequests(): number;
   sweep(): void;
   stop(): void;
 }
 
-/** More requests within 32 s than this are a flood: the rest is dropped and counted. */
+/** More requests than this within 32 s are a flood. The excess is dropped and counted. */
 const TRANSACTIONS_MAX = 300_000;
 
-/** RFC 3261, 17.2.3; for the branches of RFC 2543 what that RFC compares. */
+/** The matching rules of RFC 3261, 17.2.3, including those for RFC 2543 branches. */
 export function transactionKey(request: SipRequest, method = request.method): string {
   const { via, callId, cseq, fromTag, uri } = request;
   if (isUniqueBranch(via.branch)) return `${via.branch} ${via.host}:${via.port ?? ''} ${method}`;
@@ -53,8 +56,8 @@ export function transactionKey(request: SipRequest, method = request.method): st
 }
 
 /**
- * RFC 3261, 18.2.2, and RFC 3581: over TCP back where it came from, over UDP to the source's host and the port that
- * `rport` or Via says.
+ * RFC 3261, 18.2.2, and RFC 3581: over TCP, respond on the same connection; over UDP, to the source host and the port
+ * given by `rport` or Via.
  */
 function responseFlow({ via }: SipRequest, from: Flow, flows: Flows): Flow {
   if (from.transport === 'TCP' || via.rport !== undefined) return from;
@@ -70,13 +73,13 @@ export function createTransactions(service: Service, flows: Flows): Transactions
   const { clock } = service;
   const counters = service.counters.sip;
   const servers = new Map<string, ServerTransaction>();
-  /** In the order of their end: all are remembered equally long. */
+  /** Ordered by end time, because all are remembered equally long. */
   let ended: { transaction: ServerTransaction; atMs: number }[] = [];
   const clients = new Map<string, ClientTransaction>();
 
   function forgetLater(transaction: ServerTransaction): void {
     const { method } = transaction.request;
-    // Over TCP nothing is retransmitted, so only an INVITE has something to wait for: its ACK.
+    // TCP has no retransmissions, so only an INVITE must be kept, to wait for its ACK.
     if (transaction.from.transport === 'TCP' && method !== 'INVITE') servers.delete(transaction.key);
     else ended.push({ transaction, atMs: clock.nowMs() });
   }

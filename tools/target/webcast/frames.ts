@@ -1,5 +1,5 @@
-// WebSocket frames (RFC 6455, section 5) for sockets that mostly listen: what the server says is framed once and written
-// to all, and of what a client sends only a rest is kept, and only while a frame is incomplete.
+// WebSocket framing (RFC 6455, section 5) for sockets that mostly receive. A server message is framed once and written
+// to all clients. Client data is buffered only while a frame is incomplete.
 
 import { createHash } from 'node:crypto';
 
@@ -13,9 +13,9 @@ export interface Frame {
 
 export interface Reading {
   readonly frames: readonly Frame[];
-  /** Begins a frame whose end has not come. */
+  /** The beginning of an incomplete frame. */
   readonly rest: Buffer | null;
-  /** The close code that a breach of the protocol, or a frame that is too long, is answered with. */
+  /** The close code for a protocol violation or an oversized frame. */
   readonly breach: 1002 | 1009 | null;
 }
 
@@ -42,7 +42,7 @@ export function closeFrame(code: number, reason = ''): Buffer {
   return frameOf(OPCODES.close, Buffer.concat([Buffer.from([code >> 8, code & 0xff]), Buffer.from(reason)]));
 }
 
-/** Clients mask what they send; who does not, or uses bits that nobody agreed on, is wrong. */
+/** Parses client frames. An unmasked frame or reserved bits are protocol violations. */
 export function readFrames(bytes: Buffer, payloadBytesMax: number): Reading {
   const frames: Frame[] = [];
   let at = 0;
@@ -65,6 +65,6 @@ export function readFrames(bytes: Buffer, payloadBytesMax: number): Reading {
     frames.push({ opcode: first & 15, isFinal: first >= 0x80, payload });
     at = start + length;
   }
-  // A copy: the bytes came in a buffer many times as large.
+  // Copy the bytes, because they are part of a much larger buffer.
   return { frames, rest: at === bytes.length ? null : Buffer.from(bytes.subarray(at)), breach: null };
 }

@@ -1,11 +1,11 @@
-// Tokens of viewers: a number and what the seed makes of it. Nothing is kept for them, so a hundred thousand cost
-// nothing, and several targets with one seed take each other's.
+// Viewer tokens, which consist of a number and a value derived from it and the seed. They are stateless, so they cost
+// no memory, and targets with the same seed accept each other's tokens.
 
 import { bitsAt, STREAMS } from '../chance.ts';
 
 export const viewerToken = (seed: number, viewer: number): string => `${viewer}-${bitsAt(seed, STREAMS.viewer, viewer).toString(36)}`;
 
-/** The viewer's number, or undefined for a token that nobody was given. */
+/** Returns the viewer's number, or undefined for an invalid token. */
 export function viewerOfToken(seed: number, token: string | null | undefined): number | undefined {
   const number = /^(\d{1,9})-/.exec(token ?? '')?.[1];
   return number !== undefined && viewerToken(seed, Number(number)) === token ? Number(number) : undefined;

@@ -1,5 +1,5 @@
-// One viewer's socket: as little as can be kept of somebody who mostly listens. It answers pings, puts messages
-// together, hands them on, and says when it is gone. What messages mean is the webcast's part.
+// The socket of one webcast viewer, with minimal state because viewers mostly receive. It responds to pings,
+// reassembles fragmented messages, passes them on, and reports when it closes. The webcast interprets the messages.
 
 import type { Socket } from 'node:net';
 import { closeFrame, frameOf, OPCODES, readFrames } from './frames.ts';
@@ -7,7 +7,7 @@ import type { Webcast } from './webcast.ts';
 
 export interface ViewerPlace {
   readonly webcast: Webcast;
-  /** Of the heartbeat. */
+  /** The viewer's slot in the heartbeat cycle. */
   readonly slot: number;
 }
 
@@ -16,12 +16,12 @@ export interface ViewerEvents {
   left(viewer: Viewer): void;
 }
 
-/** The socket knows its viewer, so that all sockets share their listeners. */
+/** The socket refers to its viewer, so that all sockets can share their listeners. */
 interface ViewerSocket extends Socket {
   viewer?: Viewer;
 }
 
-/** Who does not close after it was asked to is cut. */
+/** A client that has not closed this long after the close frame is disconnected. */
 const CLOSE_MS = 2_000;
 
 const PING = frameOf(OPCODES.ping, Buffer.alloc(0));
@@ -36,7 +36,7 @@ export class Viewer {
   isHeard = true;
   isClosing = false;
   refusedMessages = 0;
-  /** The last poll that it answered. */
+  /** ID of the last poll that the viewer answered. */
   answered = 0;
   #rest: Buffer | null = null;
   #fragments: Buffer | null = null;
@@ -93,7 +93,7 @@ function received(this: ViewerSocket, bytes: Buffer): void {
   this.viewer?.receive(bytes);
 }
 
-/** HTTP sockets are half-open: who ends is answered. */
+/** HTTP sockets allow half-open connections, so the client's FIN must be answered explicitly. */
 function ended(this: ViewerSocket): void {
   this.end();
 }

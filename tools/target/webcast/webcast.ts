@@ -1,6 +1,6 @@
-// A webcast: who watches, and what all of them are told. A message to all is framed once and written in turns, so that a
-// hundred thousand writes do not hold up everything else; counts and results go out at a bounded rate, and so does chat.
-// A webcast is there as long as somebody watches.
+// One webcast: its viewers and its broadcasts. A broadcast is framed once and written in batches, so that 100,000
+// writes do not block other work. Viewer counts, poll results and chat are rate-limited. A webcast exists as long as it
+// has a viewer.
 
 import type { WebcastStats } from '../counters.ts';
 import type { Service } from '../service.ts';
@@ -15,7 +15,7 @@ interface Poll {
   hasNews: boolean;
 }
 
-/** Viewers written to before anything else gets a turn: some 10 ms. */
+/** Viewers written to before yielding, which takes about 10 ms. */
 const TURN_VIEWERS = 2_000;
 const TURN_MS = 1;
 const QUESTION = { question: 'Can you hear us well?', choices: ['yes', 'no'] };
@@ -56,12 +56,12 @@ export class Webcast {
     return this.#pollCount;
   }
 
-  /** Why the answer does not count, or undefined. */
+  /** Returns why the poll answer is rejected, or undefined if it was counted. */
   answer(viewer: Viewer, pollId: unknown, choice: unknown): string | undefined {
     const poll = this.#poll;
-    if (poll === null || pollId !== poll.id) return 'there is no such poll now';
+    if (poll === null || pollId !== poll.id) return 'no such poll is open';
     const index = typeof choice === 'number' ? choice : poll.choices.indexOf(String(choice));
-    if (poll.answers[index] === undefined) return 'choice: one of those that the poll names, or its number from 0';
+    if (poll.answers[index] === undefined) return "choice: expected one of the poll's choices, or its index from 0";
     if (viewer.answered === poll.id) return 'answered already';
     viewer.answered = poll.id;
     poll.answers[index] += 1;
@@ -69,7 +69,7 @@ export class Webcast {
     return undefined;
   }
 
-  /** Whether the webcast passes it on: more than its share a second is nobody's to read. */
+  /** Returns whether the message was broadcast. Messages above the per-second limit are dropped. */
   chat(viewer: Viewer, message: Readonly<Record<string, unknown>>): boolean {
     const second = Math.floor(this.#service.clock.nowMs() / 1_000);
     if (second !== this.#chatSecond) this.#chatCount = 0;
@@ -81,7 +81,7 @@ export class Webcast {
     return true;
   }
 
-  /** Called often; says what is due. */
+  /** Called periodically to send the broadcasts that are due. */
   tick(nowMs: number): void {
     const { settings } = this.#service;
     if (nowMs - this.#lastMs.event >= settings.webcastEventMs) {
@@ -130,7 +130,7 @@ export class Webcast {
     this.#service.clock.after(TURN_MS, () => this.#deliver(frame, viewers));
   }
 
-  /** Who reads too slowly is dropped, as in a room. */
+  /** A viewer that reads too slowly is dropped, as in a room. */
   tell(viewer: Viewer, frame: Buffer): void {
     if (viewer.isClosing || viewer.socket.destroyed) return;
     if (viewer.socket.writableLength > this.#service.options.bufferedBytesMax) {

@@ -1,5 +1,6 @@
-// All webcasts of the target: a socket's way in, what viewers say, and the beat that makes webcasts speak and pings go
-// out. Pings are spread over the heartbeat: each viewer belongs to one of its slots, and one slot is asked at a time.
+// All webcasts of the target. This file accepts viewers' sockets, handles their messages, and runs the timers for
+// broadcasts and pings. Pings are spread over the heartbeat interval: each viewer belongs to one slot, and one slot is
+// pinged at a time.
 
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
@@ -12,7 +13,7 @@ import { Webcast } from './webcast.ts';
 
 const TICK_MS = 100;
 const SLOTS = 64;
-/** More would let one broken client keep the server busy with refusals. */
+/** Limits the error responses that one broken client can cause. */
 const REFUSED_MESSAGES_MAX = 10;
 
 const CLOSE = { stopping: 1001, tooManyErrors: 1008 };
@@ -39,7 +40,7 @@ export class Webcasts {
     return this.#byId.get(id);
   }
 
-  /** Lets a socket in that asked for an upgrade; answers the status that it is refused with, or 101. */
+  /** Handles an upgrade request. Returns 101, or the status with which to reject it. */
   enter(id: string, token: string | null, { method, headers }: IncomingMessage, socket: Socket, head: Buffer): 101 | 400 | 401 {
     const viewerId = viewerOfToken(this.#service.options.seed, token);
     if (viewerId === undefined) return 401;

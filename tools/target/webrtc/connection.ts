@@ -1,6 +1,6 @@
-// The server's end of one peer connection: its link, its descriptions, and the RTCP of what comes in and goes out. It uses
-// none of a client's candidates and learns the address from its checks, so no description can make the target send to a
-// third party or look up a name. Who gets whose media is the matter of stages.ts and room.ts.
+// The server side of one peer connection: its link, its session descriptions, and the RTCP of its streams. It ignores
+// the client's candidates and learns the address from connectivity checks, so no description can make the target send
+// to a third party or resolve a name. Media routing is in whip-sessions.ts and room.ts.
 
 import { CongestionFeedback } from '../../../node/webrtc/congestion-feedback.ts';
 import type { Link, LinkFailure, LinkListener, LinkParameters, Links } from '../../../node/webrtc/link/types.ts';
@@ -18,7 +18,7 @@ import { Inbound } from './inbound.ts';
 import type { Line } from './lines.ts';
 import { Outbound, type WayOut } from './outbound.ts';
 
-/** For an answer, for ICE, and for DTLS. */
+/** Timeout for an SDP answer, for ICE and for DTLS. */
 export const TIMEOUT_MS = 15_000;
 const CHORE_MS = 50;
 const REPORT_CHORES = 20;
@@ -26,14 +26,14 @@ const FIRST_SSRC = 1_000;
 
 export interface ConnectionOwner {
   secured(): void;
-  /** Once, whoever closed it. */
+  /** Called once, whichever side closed the connection. */
   closed(why: string): void;
 }
 
 export class Connection implements LinkListener, WayOut {
   readonly out: Uint8Array;
   readonly inbound: Inbound[] = [];
-  /** By SSRC. */
+  /** Keyed by SSRC. */
   readonly outbound = new Map<number, Outbound>();
   readonly feeds: Feeds = {};
   readonly candidates = new Set<string>();
@@ -60,7 +60,7 @@ export class Connection implements LinkListener, WayOut {
     begin(this.#stats.connections);
   }
 
-  /** `client`: its address in the signalling. Null: the connection is closed. */
+  /** `client` is the client's signaling address. Resolves to null if the connection was closed. */
   async open(client: string, offered: LinkParameters | null): Promise<Link | null> {
     try {
       this.#link = await this.#links.open({
@@ -99,7 +99,7 @@ export class Connection implements LinkListener, WayOut {
     return writeRtcDescription(description, FIRST_SSRC, ++this.#version);
   }
 
-  /** One of a kind, before the connection is secured. */
+  /** Adds an incoming stream. Call it at most once per media kind, before the connection is secured. */
   receive(line: Line): Inbound {
     const inbound = new Inbound(line, this.#service);
     this.inbound.push(inbound);
@@ -203,7 +203,7 @@ export class Connection implements LinkListener, WayOut {
       this.#stats.keyRequests.in += 1;
       this.outbound.get(ssrc)?.wantKeyFrame();
     },
-    // With one layer there is nothing to choose by them.
+    // Bandwidth feedback is ignored, because there is only one layer.
     rateLimit() {},
     arrival() {},
   };
@@ -212,7 +212,7 @@ export class Connection implements LinkListener, WayOut {
     tick(this.#stats.rtp.rejected, kind);
   }
 
-  /** The link is opened without any. */
+  /** The link has no data channels. */
   channel(): void {}
 
   failed({ cause }: LinkFailure): void {

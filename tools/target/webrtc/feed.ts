@@ -1,25 +1,25 @@
-// One sound or video on its way through the server: payloads with their numbers, whoever made them. It keeps the latest
-// for who asks again, and turns the wishes of many for a key frame into few requests. Video is passed on a frame at a
-// time: each follower has a socket of its own, and packets in a row on one socket cost one system call.
+// One audio or video stream inside the server: numbered payloads from a publisher or the test stream. It keeps recent
+// packets for retransmission, and coalesces the key frame requests of its subscribers. Video is forwarded a frame at a
+// time, because each subscriber has its own socket and consecutive packets on one socket need only one system call.
 
 import type { MediaKind } from '../../../node/webrtc/types.ts';
 import { PICTURE_FORMATS } from '../../../node/wire/pictures/formats.ts';
 import type { TargetOptions } from '../options.ts';
 
 export const TICKS_PER_MS = { audio: 48, video: 90 } as const;
-/** What fits an Ethernet frame. */
+/** The largest payload that fits in an Ethernet frame. */
 export const PAYLOAD_BYTES_MAX = 1_460;
-/** A second of 2 Mbit/s, in 0.4 MB for each publisher. */
+/** One second at 2 Mbit/s, which takes 0.4 MB per publisher. */
 export const PACKETS_KEPT = 256;
 const BURST_PACKETS = 16;
 const KEY_GAP_MS_MIN = 300;
 
 export interface Packet {
-  /** Beyond 16 bits. */
+  /** Extended sequence number, not limited to 16 bits. */
   sequence: number;
   timestamp: number;
   hasMarker: boolean;
-  /** A decoder can begin here. */
+  /** True if a decoder can start at this packet. */
   isEntry: boolean;
   /** The payload is bytes[start, end). */
   readonly bytes: Buffer;
@@ -46,7 +46,7 @@ export class Feed {
     this.#codec = kind === 'video' ? webrtcCodec : null;
   }
 
-  /** The packet to write a payload into, from 0, and to `publish`. */
+  /** Returns a packet buffer. Write the payload at offset 0 and then call `publish`. */
   claim(sequence: number, timestamp: number, hasMarker: boolean): Packet {
     const slot = this.#codec === null ? 0 : sequence % PACKETS_KEPT;
     this.#kept[slot] ??= { sequence, timestamp, hasMarker, isEntry: false, bytes: Buffer.alloc(PAYLOAD_BYTES_MAX), start: 0, end: 0 };
@@ -78,7 +78,7 @@ export class Feed {
     this.#isKeyWanted = this.#codec !== null;
   }
 
-  /** True: a key frame is to be asked for, or made, now. */
+  /** Returns true if a key frame should be requested or generated now. */
   takeKeyWish(nowMs: number): boolean {
     if (!this.#isKeyWanted || nowMs - this.#keyAskedMs < KEY_GAP_MS_MIN) return false;
     this.#keyAskedMs = nowMs;
@@ -87,8 +87,8 @@ export class Feed {
 }
 
 /**
- * Cuts the descriptor (RFC 7741, 4.2) down to its first byte, and returns where that now is. The numbers in the rest would
- * jump when a viewer goes over to another feed, and a browser would take the new pictures for old ones.
+ * Truncates the VP8 payload descriptor (RFC 7741, 4.2) to its first byte, and returns that byte's new offset. The
+ * picture IDs in the rest would jump when a viewer switches feeds, and a browser would discard the new frames as old.
  */
 function dropVp8Numbers(bytes: Buffer): number {
   const first = bytes.readUInt8(0);

@@ -1,5 +1,6 @@
-// The sound or the video that a client publishes, from its packets to a feed. Of simulcast it takes the layer that is named
-// first. It asks for what is missing and for key frames, keeps what receiver reports say, and adds up how loud it was.
+// Receives one audio or video stream that a client publishes, and passes its packets to a feed. With simulcast, it uses
+// the first listed layer. It sends NACKs and key frame requests, keeps the statistics for receiver reports, and
+// accumulates the audio level.
 
 import { RtcpSession } from '../../../node/media/rtcp-session.ts';
 import { Gaps, NOT_NEW } from '../../../node/webrtc/gaps.ts';
@@ -15,7 +16,7 @@ import type { Line } from './lines.ts';
 
 const ASK_AGAIN_MS = 80;
 const REPAIR_MS = 1_000;
-/** In dB below the loudest (RFC 6464); what is fainter is no speech. */
+/** Speech threshold in -dBov (RFC 6464). Quieter audio does not count as speech. */
 const SPEECH_LEVEL = 60;
 
 export class Inbound {
@@ -25,7 +26,7 @@ export class Inbound {
   readonly #gaps = new Gaps();
   readonly #reception = createReception();
   readonly #reports = new RtcpSession();
-  /** Learnt from the first packets. */
+  /** Learned from the first packets. */
   readonly #ssrcs: Record<'rid' | 'repairedRid', number | null> = { rid: null, repairedRid: null };
   #loudness = 0;
 
@@ -35,7 +36,7 @@ export class Inbound {
     this.#service = service;
   }
 
-  /** Any packet of the connection: it begins at `start`, and its payload is bytes[from, to). */
+  /** Handles any RTP packet of the connection. The packet starts at `start`, and its payload is bytes[from, to). */
   take(bytes: Uint8Array, start: number, from: number, to: number, atMs: number): void {
     const { codecs, extensions, kind } = this.line;
     const markerAndType = bytes[start + 1] as number;
@@ -64,7 +65,7 @@ export class Inbound {
     return ssrc === this.#ssrcs[name];
   }
 
-  /** Since the last time. */
+  /** Returns the loudness accumulated since the last call. */
   takeLoudness(): number {
     const loudness = this.#loudness;
     this.#loudness = 0;

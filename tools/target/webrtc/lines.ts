@@ -1,5 +1,6 @@
-// The server's m-lines. Each goes one way and has one format, Opus or the target's one codec of video, so that whatever
-// anybody publishes can be passed on to anybody. What the server sends has no header extensions. Pure.
+// Builds the server's SDP media sections (m-lines), as pure functions. Each is unidirectional and has one codec, Opus
+// or the target's single video codec, so that any published stream can be forwarded to any client. Outgoing streams
+// have no header extensions.
 
 import { isMedia, RIDS } from '../../../node/webrtc/negotiation.ts';
 import type { MediaKind } from '../../../node/webrtc/types.ts';
@@ -13,7 +14,7 @@ export interface Line extends RtcSection {
   readonly codecs: readonly [RtcCodec];
 }
 
-/** As the server sees it. */
+/** From the server's point of view. */
 export type Direction = 'in' | 'out';
 
 const EXTENSION_IDS = {
@@ -47,7 +48,7 @@ export function offerLine(kind: MediaKind, mid: string, direction: Direction, vi
   };
 }
 
-/** What a client's m-line and the server agree on; null: nothing. */
+/** Negotiates a client's m-line. Returns null if there is no common codec or direction. */
 export function agreedLine(theirs: RtcSection, direction: Direction, video: VideoCodec): Line | null {
   if (!isMedia(theirs.kind) || !(direction === 'in' ? theirs.sends : theirs.receives)) return null;
   const line = offerLine(theirs.kind, theirs.mid, direction, video);

@@ -1,6 +1,7 @@
-// One participant of an SFU room: a WebSocket and a peer connection, which end together. Only the server offers, one offer
-// at a time: two m-lines for what the member publishes, and two for each seat, on which it gets somebody else. A seat
-// that was left is used again with new SSRCs, and media flows on it when the offer that tells them is answered.
+// One participant of an SFU room: a WebSocket and a peer connection that end together. Only the server makes offers,
+// one at a time, with two m-lines for what the member publishes and two for each slot on which it receives another
+// member. A vacated slot is reused with new SSRCs, and media flows on it once the offer that announces them has been
+// answered.
 
 import type { WebSocket } from 'ws';
 import { parseJson } from '../../../node/base/json-path.ts';
@@ -17,12 +18,12 @@ export interface Visitor {
   readonly socket: WebSocket;
   readonly address: string;
   readonly name: string;
-  /** How many others it gets at most. */
+  /** Maximum number of other members that it receives. */
   readonly others: number;
 }
 
 export interface MemberRoom {
-  /** Those whose media can be had, as they came. */
+  /** Members whose media is available, in order of arrival. */
   readonly publishers: ReadonlySet<Member>;
   entered(member: Member): void;
   left(member: Member): void;
@@ -49,7 +50,7 @@ export class Member implements ConnectionOwner {
   readonly #seats: (Seat | null)[] = [];
   #link: Link | null = null;
   #answer: RtcDescription | null = null;
-  /** Not null while an offer is out. */
+  /** Set while an offer is awaiting its answer. */
   #stopWaiting: (() => void) | null = null;
 
   constructor(service: Service, links: Links, room: MemberRoom, visitor: Visitor) {
@@ -79,7 +80,7 @@ export class Member implements ConnectionOwner {
     else socket.send(JSON.stringify(message));
   }
 
-  /** Plays what was agreed on, and offers what has changed since. */
+  /** Forwards the negotiated streams, and sends a new offer if the slots have changed. */
   update(): void {
     if (this.#link === null || this.#stopWaiting !== null) return;
     if (this.connection.isSecured) this.#play();
@@ -138,13 +139,13 @@ export class Member implements ConnectionOwner {
       for (const stream of streams) stream.follow(taken.has(stream.line.mid) ? publisher.connection.feeds[stream.line.kind] : undefined);
   }
 
-  /** Returns what is wrong with it. The first answer says what the member publishes. */
+  /** Returns an error message, or null. The first answer determines what the member publishes. */
   #takeAnswer(text: string): string | null {
     const { type, sdp } = Object(parseJson(text)) as Record<string, unknown>;
     if (type !== 'answer' || typeof sdp !== 'string') return 'expected {"type":"answer","sdp":"..."}';
-    if (this.#stopWaiting === null) return 'an answer to no offer';
+    if (this.#stopWaiting === null) return 'received an answer without a pending offer';
     const answer = readRtcDescription(sdp);
-    if ('cause' in answer) return `the answer: ${answer.detail}`;
+    if ('cause' in answer) return `invalid answer: ${answer.detail}`;
     if (this.#answer === null) {
       for (const section of answer.sections) {
         const line = agreedLine(section, 'in', this.#service.options.webrtcCodec);

@@ -1,5 +1,6 @@
-// One sound or video that a client gets: a feed's payloads under an SSRC of the server's. Sequence numbers and timestamps
-// run on when it goes over to another feed, which it enters at a key frame. Gaps of the feed stay gaps.
+// One outgoing audio or video stream to a client, which forwards a feed's payloads under an SSRC of the server.
+// Sequence numbers and timestamps stay continuous when it switches to another feed, which it does at a key frame. Gaps
+// in the feed are preserved.
 
 import { senderReport } from '../../../node/media/rtcp-session.ts';
 import { unwrap16, write16, write32 } from '../../../node/wire/big-endian.ts';
@@ -13,21 +14,21 @@ export interface WayOut {
 }
 
 export class Outbound implements Follower {
-  /** Retransmissions have the next. */
+  /** Retransmissions use the next SSRC. */
   readonly ssrc: number;
   readonly line: Line;
   readonly #way: WayOut;
   #feed: Feed | undefined;
-  /** The feed's number of the packet at which it was entered; null before. */
+  /** The feed's sequence number at which forwarding started, or null before that. */
   #entry: number | null = null;
   #sequenceOffset = 0;
   #timestampOffset = 0;
-  /** Of the newest packet, as it was sent. */
+  /** Sequence number of the newest packet, as sent. */
   #sequence = 0;
   #timestamp = 0;
   #sentMs = 0;
   #repairSequence = 0;
-  /** No more is sent again than was sent, whatever the client asks. */
+  /** Limits retransmissions to the number of packets sent, whatever the client requests. */
   #repairsLeft = 0;
   #packets = 0;
   #octets = 0;
@@ -86,7 +87,7 @@ export class Outbound implements Follower {
     return (this.#timestamp + (ms - this.#sentMs) * TICKS_PER_MS[this.line.kind]) | 0;
   }
 
-  /** With a `repairType` as RFC 4588 has it. */
+  /** With a `repairType`, sends the packet as an RTX retransmission (RFC 4588). */
   #send(packet: Packet, repairType: number | null): void {
     const { out } = this.#way;
     const isRepair = repairType !== null;

@@ -1,5 +1,5 @@
-// What viewers get where nobody publishes: a tone, and a grey picture of 360 lines at 25 frames a second and 400 kbit/s.
-// There is one for all rooms, and it rests while nobody watches.
+// The test stream that viewers receive when a room has no publisher: a tone, and a gray 360p video at 25 frames per
+// second and 400 kbit/s. All rooms share one stream, and it pauses while it has no viewers.
 
 import type { Clock } from '../../../node/base/clock.ts';
 import { SKIP_MS } from '../../../node/media/pacer.ts';
@@ -9,7 +9,7 @@ import type { PictureFormat } from '../../../node/wire/pictures/types.ts';
 import type { TargetOptions } from '../options.ts';
 import { Feed, type Feeds, TICKS_PER_MS } from './feed.ts';
 
-/** A packet of sound in each, a picture in every other. */
+/** Every step sends an audio packet, and every second step a video frame. */
 const STEP_MS = 20;
 const SOUND_BYTES = 80;
 const PICTURE_BYTES = 2_000;
@@ -29,7 +29,7 @@ export class OwnStream {
     this.#format = PICTURE_FORMATS[options.webrtcCodec];
   }
 
-  /** For somebody who follows them at once. */
+  /** Starts the stream and returns its feeds. The caller must subscribe to them immediately. */
   wake(): Feeds {
     if (!this.#isPlaying) this.#stepAt(this.#clock.nowMs());
     this.#isPlaying = true;

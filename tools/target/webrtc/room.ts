@@ -1,11 +1,14 @@
-// An SFU room: who is in it, who of them publishes, and who speaks, by the levels that packets of sound carry (RFC 6464).
-// What each member gets of the others is member.ts's part.
+// An SFU room: its members, its publishers, and the active speaker, which is determined from the audio levels in RTP
+// packets (RFC 6464). member.ts decides which streams each member receives.
 
 import type { Clock } from '../clock.ts';
 import type { Member, MemberRoom } from './member.ts';
 
 const LISTEN_MS = 300;
-/** The speaker stays until another is so many times as loud: where all talk at once, it does not go back and forth. */
+/**
+ * Hysteresis: another member must be this many times louder to become the speaker, so that the speaker does not flip
+ * when all talk at once.
+ */
 const SPEAKER_WEIGHT = 1.5;
 
 export class Room implements MemberRoom {

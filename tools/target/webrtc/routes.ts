@@ -1,5 +1,5 @@
-// WHIP and WHEP as HTTP has them, for pages of any origin, and a page that watches. Nothing else of this folder is loaded
-// before a request needs it, so a target that gets none starts no slower and opens no UDP socket for it.
+// The HTTP routes of WHIP and WHEP, with CORS for any origin, and a viewer page. The rest of this folder is loaded on
+// first use, so a target without WebRTC requests starts no slower and opens no UDP socket for it.
 
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { Service } from '../service.ts';
@@ -43,7 +43,7 @@ const PAGE = `<!doctype html>
 
 const STOPPING = { status: 503, error: 'stopping', message: 'the server is stopping' } as const;
 
-/** Null when the target stops. */
+/** Resolves to null if the target is stopping. */
 export function webrtcOf(service: Service): Promise<Webrtc | null> {
   service.webrtc ??= import('./server.ts').then(({ startWebrtc }) => startWebrtc(service));
   return service.webrtc;
@@ -73,7 +73,7 @@ export async function webrtcRoutes(scope: FastifyInstance, { service }: { servic
 
   scope.removeAllContentTypeParsers();
   scope.addContentTypeParser([SDP, FRAGMENT], { parseAs: 'string' }, (_request, text, done) => done(null, text));
-  // On the way out, so that a page can read the gate's refusals too.
+  // Added on send, so that a page can also read the error responses that the gate injects.
   scope.addHook('onSend', (_request, reply, payload, done) => {
     reply.headers(CORS);
     done(null, payload);

@@ -1,6 +1,6 @@
-// The target's WebRTC side: a network with its links, the sessions of WHIP and WHEP, and the SFU rooms. It is loaded with
-// the first request for any of them (routes.ts). Unlike the rest of the target it stands on the generator's own code, so it
-// cannot judge that: Janus and Chromium do, in test/long.
+// The WebRTC side of the target: its network and links, the WHIP and WHEP sessions, and the SFU rooms. It is loaded on
+// the first request that needs it (routes.ts). Unlike the rest of the target, it is built on the generator's own code
+// and therefore cannot verify that code; the Janus and Chromium tests in test/long do that.
 
 import type { WebSocket } from 'ws';
 import { createUdpNetwork } from '../../../node/media/udp-network.ts';
@@ -13,7 +13,7 @@ import { OwnStream } from './own-stream.ts';
 import { Room } from './room.ts';
 import { Stages } from './stages.ts';
 
-/** Everybody hears of everybody: joins cost their square. */
+/** Every member is notified of every other, so the cost of joins is quadratic. */
 const MEMBERS_MAX = 200;
 const OTHERS_USUAL = 4;
 const OTHERS_MAX = 50;
@@ -21,7 +21,7 @@ const NAME_CHARACTERS_MAX = 100;
 
 export interface Webrtc {
   readonly stages: Stages;
-  /** Takes a socket to /sfu/ROOM; `address` is its client's. */
+  /** Accepts a WebSocket for /sfu/ROOM. `address` is the client's address. */
   join(socket: WebSocket, address: string, url: URL): void;
   stop(): void;
 }
@@ -47,7 +47,7 @@ export function startWebrtc(service: Service): Webrtc {
     if (!Number.isInteger(others) || others < 0 || others > OTHERS_MAX) return refuse(socket, `others: expected 0 to ${OTHERS_MAX}`);
     if (isFull(service)) return refuse(socket, 'the limit of peer connections is reached');
     const room = rooms.get(pathname) ?? new Room(service.clock, () => rooms.delete(pathname));
-    if (room.members.size >= MEMBERS_MAX) return refuse(socket, `the room is full: it takes ${MEMBERS_MAX}`);
+    if (room.members.size >= MEMBERS_MAX) return refuse(socket, `the room is full: the limit is ${MEMBERS_MAX}`);
     rooms.set(pathname, room);
     const member = new Member(service, links, room, { socket, address, name, others });
     room.members.add(member);

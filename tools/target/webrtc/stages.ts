@@ -1,5 +1,5 @@
-// The sessions of WHIP (RFC 9725) and WHEP, by room. All viewers of a room get its latest publisher, or the target's own
-// stream while it has none. A room is there while somebody is connected to it. HTTP is routes.ts's part.
+// WHIP (RFC 9725) and WHEP sessions, by room. All viewers of a room receive its latest publisher, or the target's test
+// stream while there is none. A room exists as long as it has a connection. The HTTP layer is in routes.ts.
 
 import { randomUUID } from 'node:crypto';
 import { flawOf } from '../../../node/webrtc/link/parameters.ts';
@@ -18,12 +18,12 @@ export type Outcome =
 interface Session {
   readonly connection: Connection;
   readonly link: Link;
-  /** The lines of the answer that name its bundle. */
+  /** The lines of the SDP answer that identify its BUNDLE group. */
   readonly bundle: readonly string[];
   remote: LinkParameters;
 }
 
-/** Publishers and viewers, as they came. */
+/** The publishers and viewers of a room, in order of arrival. */
 type Stage = Record<Direction, Set<Connection>>;
 
 const UNKNOWN: Outcome = { status: 404, error: 'unknown_session', message: 'there is no such session, or it has ended' };
@@ -42,7 +42,7 @@ export class Stages {
     this.#own = own;
   }
 
-  /** Takes the first sound and the first video of the offer that it can. */
+  /** Starts a session with the first supported audio and video section of the offer. */
   async begin(room: string, direction: Direction, client: string, text: string): Promise<Outcome> {
     const { webrtcCodec } = this.#service.options;
     const offer = readRtcDescription(text);
@@ -51,7 +51,7 @@ export class Stages {
     if (flaw !== null) return { status: 400, error: 'bad_offer', message: flaw.detail };
     const lines = offer.sections.map((section) => agreedLine(section, direction, webrtcCodec));
     if (lines.every((line) => line === null)) {
-      const message = `the offer ${direction === 'in' ? 'sends' : 'takes'} neither Opus nor ${webrtcCodec} (--webrtc-codec)`;
+      const message = `the offer ${direction === 'in' ? 'sends' : 'receives'} neither Opus nor ${webrtcCodec} (--webrtc-codec)`;
       return { status: 422, error: 'no_media', message };
     }
     if (isFull(this.#service)) return { status: 503, error: 'too_many_connections', message: 'the limit of peer connections is reached' };
@@ -77,12 +77,13 @@ export class Stages {
     return { status: 201, id, entityTag: entityTagOf(link), sdp };
   }
 
-  /** `fragment` (RFC 8840): candidates, which are not needed, or new credentials, which restart ICE. */
+  /** Handles an SDP fragment (RFC 8840). Candidates are ignored, and new credentials restart ICE. */
   patch(id: string, fragment: string, ifMatch = '*'): Outcome {
     const session = this.#sessions.get(id);
     if (session === undefined) return UNKNOWN;
     const { connection, link, bundle } = session;
-    if (!['*', '"*"', entityTagOf(link)].includes(ifMatch)) return { status: 412, error: 'stale', message: 'ICE was restarted since' };
+    if (!['*', '"*"', entityTagOf(link)].includes(ifMatch))
+      return { status: 412, error: 'stale', message: 'the entity tag is from before an ICE restart' };
     const ufrag = /^a=ice-ufrag:(.*)/m.exec(fragment)?.[1];
     if (ufrag === undefined || ufrag === session.remote.ufrag) return { status: 204 };
     const remote = { ...session.remote, ufrag, password: /^a=ice-pwd:(.*)/m.exec(fragment)?.[1] ?? '' };
