@@ -1,7 +1,7 @@
-// The program bundle spreads between machines that boot: real python3 processes on loopback addresses, the real seed,
-// and between them a front that counts and interferes. What is checked is bytes and files, not times: the seed sends
-// far less than a copy each, whoever lies, dies or goes; strangers get nothing from a machine that serves; and what
-// cannot work ends with a failure, for the boot script to fetch the bundle otherwise.
+// Tests peer-to-peer distribution of the program bundle with real python3 processes on loopback addresses, the real
+// seed, and a proxy between them that counts and interferes. It checks bytes and files, not timing: the seed sends far
+// less than one copy per instance even if peers lie or die, unauthorized clients get nothing, and an impossible
+// download fails so that the boot script can fall back.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
@@ -46,14 +46,14 @@ async function startSeed(machines: number): Promise<void> {
 
 interface Front {
   readonly port: number;
-  /** Blocks that a machine has received to the end. */
+  /** Blocks that an instance has received completely. */
   readonly given: Set<string>;
-  /** How many reports each machine made. */
+  /** Number of reports by instance. */
   readonly reports: ReadonlyMap<string, number>;
   close(): void;
 }
 
-/** Passes on to the seed. `mayGive` is asked before a block is, and `onGiven` told after its asker has all of it. */
+/** Starts a proxy to the seed. `mayGive` is checked before each block is served, and `onGiven` is called once the client has all of it. */
 async function startFront(mayGive: () => boolean, onGiven: (front: Front) => void): Promise<Front> {
   const given = new Set<string>();
   const reports = new Map<string, number>();
@@ -67,7 +67,7 @@ async function startFront(mayGive: () => boolean, onGiven: (front: Front) => voi
     if (block !== undefined && (given.has(block) || !mayGive())) return void response.writeHead(404).end();
     const { url: path, method, headers } = asked;
     const passed = httpRequest({ port: seed.port, host: '127.0.0.1', path, method, headers }, (from) => {
-      // Its headers are about its own line.
+      // The upstream headers describe the upstream connection, so they are not forwarded.
       response.writeHead(from.statusCode ?? 500);
       from.pipe(response);
       if (block === undefined) return;
@@ -108,7 +108,7 @@ interface Machine {
   readonly ended: Promise<Ended>;
 }
 
-/** `listen`: null = it serves nobody. */
+/** A `listen` of null means that the instance serves no peers. */
 function boot(index: number, changes: { port?: number; blocks?: string; listen?: string | null } = {}): Machine {
   const path = join(folder, `machine-${index}`);
   const { port = seed.port, blocks = seed.spread.blocksSha256, listen: where = `127.0.0.${index + 2}:4001` } = changes;
@@ -131,7 +131,7 @@ function boot(index: number, changes: { port?: number; blocks?: string; listen?:
   return { child, path, ended: new Promise((done) => child.on('close', (code) => done({ code, said }))) };
 }
 
-/** Each ended well, and has the bundle. */
+/** Asserts that each instance exited successfully and has the bundle. */
 async function allHaveIt(machines: readonly Machine[]): Promise<string> {
   const ended = await Promise.all(machines.map(({ ended }) => ended));
   expect(ended.map(({ code, said }) => (code === 0 ? 'well' : said))).toEqual(machines.map(() => 'well'));
@@ -144,7 +144,7 @@ const report = async (port: number, changes: Record<string, unknown>): Promise<T
   const body = JSON.stringify({ id: 'e'.repeat(32), port: null, host: null, have: nothing, taking: [], avoid: [], ...changes });
   return (await fetch(`http://127.0.0.1:${port}/${TOKEN}/peers`, { method: 'POST', body })).json() as Promise<TrackerAnswer>;
 };
-/** All blocks, as a machine tells it. */
+/** The bitmap of all blocks, as an instance reports it. */
 const ALL = Buffer.from([0xff, (1 << (BLOCKS - 8)) - 1]).toString('hex');
 
 beforeEach(() => {
@@ -163,26 +163,26 @@ afterEach(async () => {
 });
 
 letOthersGoFirst();
-describe.skipIf(python.isMissing)(python.title('a bundle that spreads'), { timeout: 60_000 }, () => {
-  it('gets to six machines, and the seed sends far less than six copies', async () => {
+describe.skipIf(python.isMissing)(python.title('peer-to-peer bundle distribution'), { timeout: 60_000 }, () => {
+  it('reaches six instances while the seed sends far fewer than six copies', async () => {
     await startSeed(6);
     await allHaveIt(Array.from({ length: 6 }, (_, index) => boot(index)));
     expect(seed.counters().served).toBe(0);
     expect(seed.counters().bytes).toBeGreaterThanOrEqual(bytes.length);
     expect(seed.counters().bytes).toBeLessThan(2 * bytes.length);
-    // Nothing but the file is left.
+    // No temporary files remain.
     expect(readdirSync(folder).sort()).toEqual([...Array.from({ length: 6 }, (_, index) => `machine-${index}`), 'program.tar.gz']);
   });
 
-  it('gets to machines that nobody can reach', async () => {
+  it('reaches instances that accept no connections', async () => {
     await startSeed(3);
     await allHaveIt([boot(0), boot(1, { listen: null }), boot(2, { listen: null })]);
   });
 
-  it('is complete although the seed goes when one copy is out', async () => {
+  it('completes if the seed disappears after sending one copy', async () => {
     await startSeed(6);
     let areAllThere = false;
-    // Not before: the tracker tells them of each other while it can.
+    // Serve no block until the tracker has introduced all instances to each other.
     const front = await startFront(
       () => areAllThere,
       ({ given, close }) => {
@@ -192,17 +192,17 @@ describe.skipIf(python.isMissing)(python.title('a bundle that spreads'), { timeo
     const machines = Array.from({ length: 6 }, (_, index) => boot(index, { port: front.port }));
     await until('all six report', async () => (await report(seed.port, {})).peers.length === 6);
     const before = new Map(front.reports);
-    // The answer to the one before last named all others.
-    await until('all have heard of each other', () => [...front.reports].every(([id, count]) => count >= (before.get(id) ?? 0) + 2));
+    // The response to the second-to-last report listed all other peers.
+    await until('all instances know each other', () => [...front.reports].every(([id, count]) => count >= (before.get(id) ?? 0) + 2));
     areAllThere = true;
     const said = await allHaveIt(machines);
-    expect(said).toContain('the tracker cannot be asked');
+    expect(said).toContain('cannot reach the tracker');
     expect(seed.counters().bytes).toBe(bytes.length);
   });
 
-  it('is complete although a machine is killed half way', async () => {
+  it('completes if an instance is killed halfway', async () => {
     await startSeed(5);
-    // The victim gets half of it and no more. The others know it, and begin with its blocks.
+    // The victim gets only half of the blocks. The others know it as a peer, and start with its blocks.
     const half = await startFront(
       () => half.given.size < BLOCKS / 2,
       () => {},
@@ -211,7 +211,7 @@ describe.skipIf(python.isMissing)(python.title('a bundle that spreads'), { timeo
     await until('it has half', () => half.given.size >= BLOCKS / 2);
     const front = await startFront(
       () => front.reports.size === 5 && (victim.child.killed || victim.child.kill('SIGKILL')),
-      // What is lost may be asked for again.
+      // Lost blocks may be requested again.
       () => front.given.clear(),
     );
     await allHaveIt(Array.from({ length: 5 }, (_, index) => boot(index, { port: front.port })));
@@ -219,7 +219,7 @@ describe.skipIf(python.isMissing)(python.title('a bundle that spreads'), { timeo
     expect(seed.counters().bytes).toBeLessThan(3 * bytes.length);
   });
 
-  it('is right although a machine gives wrong bytes for every block', async () => {
+  it('yields the correct file if a peer sends corrupt data for every block', async () => {
     await startSeed(3);
     let lies = 0;
     const liar = createServer((_asked, response) => {
@@ -228,12 +228,12 @@ describe.skipIf(python.isMissing)(python.title('a bundle that spreads'), { timeo
     });
     await report(seed.port, { host: '127.0.0.1', port: await listen(liar), have: ALL });
     const said = await allHaveIt([boot(0), boot(1), boot(2)]);
-    expect(said).toMatch(/127\.0\.0\.1:\d+ gave a wrong block \d+ and is left out/);
-    // Two at once from one peer, and then no more.
+    expect(said).toMatch(/127\.0\.0\.1:\d+ sent a corrupt block \d+ and is banned/);
+    // Each instance makes at most two concurrent requests to a peer before banning it.
     expect(lies).toBeLessThanOrEqual(6);
   });
 
-  it('is right although a machine that says it has all gives nothing, or no end', async () => {
+  it('yields the correct file if a peer that advertises all blocks sends nothing or an endless response', async () => {
     await startSeed(3);
     const silent = createServer((_asked, response) => response.destroy());
     const endless = createServer((_asked, response) => {
@@ -249,7 +249,7 @@ describe.skipIf(python.isMissing)(python.title('a bundle that spreads'), { timeo
   });
 });
 
-/** What comes back for these bytes, until the other side closes. */
+/** Sends raw bytes and returns everything received until the server closes the connection. */
 const raw = (host: string, text: string): Promise<string> =>
   new Promise((done) => {
     let got = '';
@@ -260,8 +260,8 @@ const raw = (host: string, text: string): Promise<string> =>
     line.on('error', () => {}).on('close', () => done(got));
   });
 
-describe.skipIf(python.isMissing)(python.title('a machine that serves'), { timeout: 60_000 }, () => {
-  it('gives blocks to who knows the path, nothing to others, and its port back', async () => {
+describe.skipIf(python.isMissing)(python.title('an instance that serves blocks'), { timeout: 60_000 }, () => {
+  it('serves blocks only under the token path, and releases its port', async () => {
     await startSeed(2);
     const { path, ended } = boot(0);
     await until('it has all', () => existsSync(path));
@@ -281,12 +281,12 @@ describe.skipIf(python.isMissing)(python.title('a machine that serves'), { timeo
     ];
     for (const text of refused)
       expect({ text, answer: await raw(host, text) }).toMatchObject({ answer: expect.stringMatching(/^HTTP\/1.0 404 /) });
-    // Too long to be a request: the line is cut, and nothing is said.
+    // An oversized request closes the connection without a response.
     expect(await raw(host, `GET /${TOKEN}/block/0 HTTP/1.1\r\nx: ${'y'.repeat(100_000)}\r\n\r\n`)).not.toContain('200');
     const lastBlock = await fetch(`http://${host}:4001/${TOKEN}/block/${BLOCKS - 1}`);
     expect(Buffer.from(await lastBlock.arrayBuffer())).toEqual(bytes.subarray((BLOCKS - 1) * 1024 * 1024));
     expect(await (await fetch(`http://${host}:4001/${TOKEN}/have`)).text()).toBe(ALL);
-    // The second machine has all as well: nobody needs this one any more.
+    // Once the second instance is complete too, this one is no longer needed.
     await report(seed.port, { have: ALL });
     expect(await ended).toMatchObject({ code: 0 });
     const next = createTcpServer();
@@ -294,7 +294,7 @@ describe.skipIf(python.isMissing)(python.title('a machine that serves'), { timeo
     next.close();
   });
 
-  it('answers others while strangers hold lines open', async () => {
+  it('keeps serving while idle clients hold connections open', async () => {
     await startSeed(2);
     const { path } = boot(0);
     await until('it has all', () => existsSync(path));
@@ -305,19 +305,19 @@ describe.skipIf(python.isMissing)(python.title('a machine that serves'), { timeo
   });
 });
 
-describe.skipIf(python.isMissing)(python.title('a spread that cannot work'), { timeout: 60_000 }, () => {
+describe.skipIf(python.isMissing)(python.title('a download that cannot succeed'), { timeout: 60_000 }, () => {
   it.each([
-    ['the port is taken', async () => ({ listen: `127.0.0.1:${await listen(createServer())}` }), 'Address already in use'],
+    ['the port is in use', async () => ({ listen: `127.0.0.1:${await listen(createServer())}` }), 'Address already in use'],
     ['there is no seed', async () => ({ port: 9 }), 'Connection refused'],
-    ['the block list is another', async () => ({ blocks: '0'.repeat(64) }), 'not the one that was ordered'],
-    ['the address is none', async () => ({ listen: 'nowhere' }), 'ValueError'],
-  ])('ends with a failure and leaves nothing: %s', async (_what, changes, words) => {
+    ['the block list has the wrong hash', async () => ({ blocks: '0'.repeat(64) }), 'does not have the expected hash'],
+    ['the listen address is invalid', async () => ({ listen: 'nowhere' }), 'ValueError'],
+  ])('fails and leaves no file: %s', async (_what, changes, words) => {
     await startSeed(1);
     expect(await boot(0, await changes()).ended).toMatchObject({ code: 1, said: expect.stringContaining(words) });
     expect(readdirSync(folder)).toEqual(['program.tar.gz']);
   });
 
-  it('refuses reports that are none, and too long ones', async () => {
+  it('rejects invalid and oversized reports', async () => {
     await startSeed(1);
     const post = async (path: string, body: string) =>
       (await fetch(`http://127.0.0.1:${seed.port}/${path}`, { method: 'POST', body }).catch(() => ({ status: 'cut' }))).status;

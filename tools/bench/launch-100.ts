@@ -1,9 +1,9 @@
-// launch-100: 100 machines of the local cloud, ordered in four parts as a launch over four places is, from the call
-// until the last one is up. The machines are stand-ins: process groups whose boot script sleeps 8 to 12 seconds, as
-// long as a quick vendor's image boots, and then writes that it is up; no node is started, because 100 nodes on one
-// computer would measure the computer. The baseline is the slowest machine by itself, from its own start to its being
-// up, so the ratio is what asking for 100 adds to asking for one. More calls in flight than parts, and machines that
-// are left, are failures.
+// launch-100: launches 100 local instances in four parts, like a launch in four regions, and measures the time until
+// the last is up. The instances are mocks whose boot script sleeps 8 to 12 seconds, like a fast cloud image; no nodes
+// are started, because 100 of them would measure this computer.
+//
+// The baseline is the boot time of the slowest instance, so the ratio is the overhead of launching 100 instead of one.
+// More concurrent calls than parts, or a leaked instance, fails the benchmark.
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,11 +18,11 @@ import { loadCloudType } from '../../node/runtime/cloud-registry.ts';
 import { createRuntimeClock, wait } from '../../node/runtime/runtime-clock.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 
-export const about = 'launch 100 local stand-ins in four parts, until the last is up; against the slowest machine by itself';
+export const about = 'time until 100 local mock instances in four parts are up, against the slowest single instance';
 
 const MACHINES = 100;
 const PARTS = 4;
-/** How long it sleeps comes from its pid, so that neighbours differ. Times are whole milliseconds since 1970. */
+/** The sleep depends on the PID, so that neighbors differ. Times are Unix milliseconds. */
 const USER_DATA = `#!/bin/sh
 now() { echo $(($(date +%s%N) / 1000000)); }
 now >began
@@ -40,7 +40,7 @@ interface Watched {
   inFlightMax(): number;
 }
 
-/** Counts how many launches are asked for at once. */
+/** Counts the concurrent launch calls. */
 function watched(cloud: Cloud): Watched {
   let inFlight = 0;
   let most = 0;
@@ -58,7 +58,7 @@ function watched(cloud: Cloud): Watched {
 
 async function openLocal(folder: string): Promise<Cloud> {
   const type = await loadCloudType('local');
-  if (!type.ok) throw new Error('there is no local cloud');
+  if (!type.ok) throw new Error('the local provider is missing');
   const opened = await type.value.create({
     environment: (name) => (name === 'QUILT_LOCAL_MACHINES' ? folder : undefined),
     wallNowMs,
@@ -90,7 +90,7 @@ function partsOf(runId: string): FleetPart[] {
   });
 }
 
-/** When the machine began and was up, or null when it is not yet. */
+/** Returns the times at which the instance started and was up, or null if it is not up yet. */
 function timesOf(folder: string): { beganMs: number; upMs: number } | null {
   try {
     return { beganMs: Number(readFileSync(join(folder, 'began'), 'utf8')), upMs: Number(readFileSync(join(folder, 'up'), 'utf8')) };
@@ -105,14 +105,14 @@ async function untilUp(folders: readonly string[]): Promise<{ beganMs: number; u
   for (;;) {
     const times = folders.map(timesOf).filter((each) => each !== null);
     if (times.length === folders.length) return times;
-    if (monotonicNowMs() > untilMs) throw new Error(`${times.length} of ${folders.length} machines were up in time`);
+    if (monotonicNowMs() > untilMs) throw new Error(`${times.length} of ${folders.length} instances were up in time`);
     await wait(clock, LOOK_MS);
   }
 }
 
 async function endAll(components: FleetComponents, { record }: Fleet, folder: string): Promise<void> {
   const left = await endFleet(components, record);
-  if (left.length > 0) throw new Error(`machines are left in ${folder}: ${JSON.stringify(left)}`);
+  if (left.length > 0) throw new Error(`instances remain in ${folder}: ${JSON.stringify(left)}`);
   rmSync(folder, { recursive: true, force: true });
 }
 
@@ -129,7 +129,7 @@ export async function bench(_options: BenchOptions): Promise<BenchResult> {
   const times = await untilUp(folders).finally(() => endAll(components, fleet.value, folder));
   const wallS = (Math.max(...times.map(({ upMs }) => upMs)) - calledMs) / 1000;
   const slowestS = Math.max(...times.map(({ beganMs, upMs }) => upMs - beganMs)) / 1000;
-  out(`${times.length} machines asked for in ${askedMs} ms, at most ${inFlightMax()} calls in flight; all up after ${wallS.toFixed(2)} s`);
+  out(`${times.length} instances requested in ${askedMs} ms, at most ${inFlightMax()} calls in flight; all up after ${wallS.toFixed(2)} s`);
   if (inFlightMax() > PARTS) throw new Error(`${inFlightMax()} calls in flight for ${PARTS} parts`);
   return { figure: wallS, unit: 's', baseline: slowestS, reach: 1.3, reachIs: 'ratio', better: 'lower' };
 }

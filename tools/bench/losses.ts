@@ -1,8 +1,10 @@
-// losses: whether the final report accounts for every request that the target served, in runs that lose something: a
-// node, a worker, the coordinator, a coordinator that carries load, a link. A seed and load nodes are machines of their
-// own (network namespaces); the target writes down who asked when. What a node's windows hold must be what the target
-// served it while they lasted; the rest of what it was served must lie in seconds that the report names as missing. The
-// figure is the number of requests that neither explains; the baseline is what the reports do not count in all.
+// losses: checks that the final report accounts for every request that the target served, in runs that lose a node, a
+// worker, the coordinator, a coordinator that carries load, or a link. The seed and the load nodes run in separate
+// network namespaces, and the target logs the source and time of each request.
+//
+// A node's windows must match what the target served it during those windows, and all its other requests must fall into
+// seconds that the report lists as missing. The result is the number of unexplained requests, and the baseline is the
+// total that the reports do not count.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,16 +17,16 @@ import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { type BridgeLab, openBridgeLab } from './kit/bridge-lab.ts';
 import { kill, pidOf, rootPath, type Started, type SwarmKit, sleep, statusOf, ticketOf, until, withSwarmKit } from './kit/swarm-kit.ts';
 
-export const about = "requests of the target's own count that the report neither has nor explains, after each kind of loss";
+export const about = 'requests served by the target that the report neither counts nor explains, after each kind of loss';
 
 const NODES = 4;
 const SEED = NODES + 1;
 const TARGET_PORT = 8080;
-/** The target sees a request before its answer is counted, so one at the border of a hole may lie on either side. */
+/** The target sees a request before its response is counted, so one at the edge of a gap may fall on either side. */
 const BORDER_MS = 60;
-/** Windows last about a second, and follow each other to the millisecond. */
+/** Windows last about a second and are contiguous to the millisecond, so a larger distance is a gap. */
 const HOLE_MS = 500;
-/** A worker hands its samples over once a second: the last window before a loss may lack those of its last second. */
+/** A worker delivers its samples once per second, so the last window before a loss may lack its final second. */
 const HAND_OVER_MS = 1000;
 
 const scenario = (url: string): string => `name: losses
@@ -41,20 +43,20 @@ interface Stage {
   readonly kit: SwarmKit;
   readonly lab: BridgeLab;
   readonly folderOf: (machine: number) => string;
-  /** Starts this machine's node again, with its folder. */
+  /** Restarts this machine's node with the same data folder. */
   readonly restart: (machine: number) => void;
 }
 
 interface Loss {
   readonly title: string;
-  /** Told once load has run for some seconds. */
+  /** Injects the loss. Called after the load has run for a few seconds. */
   readonly strike: (stage: Stage) => Promise<void>;
 }
 
 const childrenOf = (pid: number): number[] =>
   readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').filter(Boolean).map(Number);
 
-/** A load node that coordinates, once the seed is gone. */
+/** Waits for a load node to become coordinator after the seed is gone. */
 async function loadCoordinator({ folderOf }: Stage): Promise<number> {
   return until('a load node coordinates', async () => {
     for (let machine = 1; machine <= NODES; machine++) if ((await statusOf(folderOf(machine)))?.isCoordinator) return machine;
@@ -67,7 +69,7 @@ const LOSSES: readonly Loss[] = [
   { title: 'a node, by kill -9', strike: async ({ folderOf }) => kill(pidOf(folderOf(2))) },
   { title: 'a worker, by kill -9', strike: async ({ folderOf }) => kill(childrenOf(pidOf(folderOf(2)))[0] ?? 0) },
   {
-    title: 'a node, by kill -9, which is started again',
+    title: 'a node, by kill -9, which is then restarted',
     async strike({ folderOf, restart }) {
       kill(pidOf(folderOf(2)));
       await sleep(500);
@@ -92,7 +94,7 @@ const LOSSES: readonly Loss[] = [
       lab.heal(2);
     },
   },
-  { title: 'the link of a node, for good', strike: async ({ lab }) => lab.cut(2, TARGET_PORT) },
+  { title: 'the link of a node, permanently', strike: async ({ lab }) => lab.cut(2, TARGET_PORT) },
 ];
 
 interface Span {
@@ -114,7 +116,7 @@ interface Account {
   readonly unexplained: number;
 }
 
-/** Windows that follow each other without a hole, as one. */
+/** Merges contiguous windows into spans. */
 function joined(windows: readonly Span[]): Span[] {
   const spans: Span[] = [];
   for (const next of windows.toSorted((a, b) => a.fromMs - b.fromMs)) {
@@ -129,8 +131,8 @@ const countIn = (servedMs: readonly number[], spans: readonly Span[]): number =>
   servedMs.filter((atMs) => spans.some(({ fromMs, toMs }) => atMs >= fromMs && atMs < toMs)).length;
 
 /**
- * Requests of one node that neither its windows have nor the gaps named in the report cover: those served while whole
- * windows lasted must all have been reported, and no more than were served in all its windows.
+ * Returns the requests of one node that neither its windows nor the reported gaps explain. All requests served during
+ * complete windows must be reported, and no more than were served during all of its windows.
  */
 function unexplainedOf(servedMs: readonly number[], { windows, reported }: NodeAccount, gaps: readonly Gap[]): number {
   if (gaps.length === 0) return Math.abs(servedMs.length - reported);
@@ -191,11 +193,11 @@ function accountFor(folder: string, stage: Stage, servedLines: string): Account 
   out(
     `  ${summary.verdict.verdict}, exit ${summary.verdict.exitCode}: ${summary.verdict.reasons.map(({ message }) => message).join('; ')}`,
   );
-  if (total !== reported) out(`    the summary says ${total} requests, its windows ${reported}`);
+  if (total !== reported) out(`    the summary has ${total} requests, but its windows have ${reported}`);
   return { served: all, reported, unexplained: unexplained + Math.abs(total - reported) };
 }
 
-/** The report of whoever wrote one for all. */
+/** Returns the folder of the report that covers the whole swarm. */
 async function reportFolder({ folderOf }: Stage): Promise<string> {
   for (const machine of [SEED, ...Array.from({ length: NODES }, (_, index) => index + 1)]) {
     const folder = join(folderOf(machine), 'report');
@@ -203,7 +205,7 @@ async function reportFolder({ folderOf }: Stage): Promise<string> {
       const { run } = JSON.parse(readFileSync(join(folder, RUN_FILES.summary), 'utf8')) as Summary;
       if (run.madeAloneBy === undefined) return folder;
     } catch {
-      // This one has none.
+      // This node has no report.
     }
   }
   throw new Error('no node has a report of the whole swarm');
@@ -232,14 +234,14 @@ async function lose(kit: SwarmKit, lab: BridgeLab, { title, strike }: Loss, inde
   };
   for (let machine = 1; machine <= NODES; machine++) joinAs(machine);
   const stage: Stage = { kit, lab, folderOf, restart: joinAs };
-  await until('load runs', async () => (((await statusOf(folderOf(SEED)))?.sinceT0Ms ?? 0) > 8_000 ? true : null), started);
+  await until('the load is running', async () => (((await statusOf(folderOf(SEED)))?.sinceT0Ms ?? 0) > 8_000 ? true : null), started);
   await strike(stage);
   await Promise.all(started.map(({ ended }) => ended));
   kill(target.pid, 'SIGTERM');
   await target.ended;
   const account = accountFor(await reportFolder(stage), stage, readFileSync(servedFile, 'utf8'));
   const { served, reported, unexplained } = account;
-  out(`  served ${served}, in the report ${reported}, neither there nor explained ${unexplained}`);
+  out(`  served ${served}, reported ${reported}, unexplained ${unexplained}`);
   return account;
 }
 

@@ -1,8 +1,10 @@
-// Calls with 50 packets a second both ways that one core of generator holds: our `sip` endpoint type in a real worker,
-// with all statistics, against SIPp's uac with rtp_stream, at the same load. Both call the same SIPp uas and speak with
-// the same echo.c on the other core, which also measures from outside how far packets are behind their stream's own 20
-// ms grid. Calls per core are calls over cores used at that load: an extrapolation, so at the end the number itself is
-// run (full) and p99 of lateness at it is shown. SIPp's rtp_stream never reads what comes back: it measures nothing.
+// Measures the calls with 50 packets per second each way that one generator core sustains: the `sip` endpoint type in a
+// real worker with all statistics, against SIPp's uac with rtp_stream (which never reads the returned media). Both call
+// the same SIPp uas and exchange media with echo.c on the other core, which independently measures how far packets lag
+// their 20 ms grid.
+//
+// Calls per core is extrapolated from the CPU usage at a fixed load, so a full run finally tests that number and shows
+// its p99 lateness.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -15,18 +17,18 @@ import { alternate, type Contender } from './media/rounds.ts';
 import { requireStanding, startSipWorker } from './media/sip-worker.ts';
 import { requireSipp, startUacWithAudio, startUas } from './media/sipp.ts';
 
-export const about = 'calls with audio both ways that one core holds, statistics on, against SIPp with rtp_stream';
+export const about = 'calls with two-way audio that one core sustains with statistics, against SIPp with rtp_stream';
 
 const UAS_PORT = 5_070;
 const UAC_PORT = 5_071;
 const ECHO_PORT = 21_000;
 const RAMP_S = 4;
-/** After the ramp: calls settle. */
+/** Time for the calls to settle after the ramp. */
 const SETTLE_MS = 1_500;
 const LOADS = [500, 1_000, 2_000];
 const LOADS_QUICK = [1_000];
 
-/** One generator's calls in full swing. */
+/** One generator's measurement at steady state. */
 interface Swing {
   readonly cores: number;
   readonly words: string;
@@ -35,7 +37,7 @@ interface Swing {
 interface Peer {
   readonly uas: Program;
   readonly echo: Program;
-  /** What the echo saw since the last time. */
+  /** Returns the echo's counters since the previous call. */
   readonly look: () => Promise<Record<'packets' | 'latenessMsP50' | 'latenessMsP99' | 'dropsEver', number>>;
 }
 
@@ -109,7 +111,7 @@ function contender(name: string, calls: number, swing: () => Promise<Swing>): Co
   };
 }
 
-/** Runs what the extrapolation promises, in steps down from it, until p99 is within the limit. */
+/** Runs decreasing fractions of the extrapolated count until p99 lateness is within the limit. */
 async function hold(lab: Lab, promised: number, seconds: number): Promise<void> {
   for (const share of [0.95, 0.9, 0.8, 0.7, 0.6]) {
     const calls = Math.floor((promised * share) / 50) * 50;
@@ -125,15 +127,15 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   out(`${describeCores()}; a ${RAMP_S} s ramp, then measured; both call SIPp's uas, media to echo.c`);
   return withLab(async (lab) => {
     const results: [number, number][] = [];
-    // A port for each call costs more: what it cannot hold by its own extrapolation is not run, since calls that fall
-    // silent measure nothing.
+    // One port per call costs more. Loads above its own extrapolation are skipped, because calls that go silent measure
+    // nothing.
     let ownPortsFigure = quick ? 0 : Number.POSITIVE_INFINITY;
     for (const calls of quick ? LOADS_QUICK : LOADS) {
       const contenders = [contender('quilt sip', calls, () => ours(lab, calls, seconds, 'shared'))];
       contenders.push(contender('SIPp', calls, () => sipp(lab, calls, seconds)));
       const isOwnRun = ownPortsFigure > calls;
       if (isOwnRun) contenders.push(contender('quilt sip, own ports', calls, () => ours(lab, calls, seconds, 'own')));
-      else if (!quick) out(`  quilt sip, own ports      not run with ${calls} calls: it holds ${ownPortsFigure.toFixed(0)} a core`);
+      else if (!quick) out(`  quilt sip, own ports      not run with ${calls} calls: it sustains ${ownPortsFigure.toFixed(0)} per core`);
       const [figure, baseline, own] = (await alternate(contenders, rounds, 'calls/core')) as [number, number, number?];
       ownPortsFigure = own ?? ownPortsFigure;
       results.push([figure, baseline]);

@@ -1,14 +1,16 @@
-// How many endpoints of 230 kbit/s each way (audio-80k and video-150k, all statistics on) one core of generator holds:
-// all packets within 5 ms of due (p99), none dropped at our sockets, no window marked. The peer is echo.c on the other
-// core, signalling is left out. The figure is the largest number that was really held, not an extrapolation; beside it
-// stand the deck's 7.5 a core, from 30 endpoints on a four-core machine, which is the baseline.
+// Measures how many endpoints at 230 kbit/s each way (audio-80k and video-150k, with all statistics) one generator core
+// sustains: p99 send lateness within 5 ms, no drops at its sockets, and no tainted window. The peer is echo.c on the
+// other core, and there is no signaling.
+//
+// The result is the largest count that was actually sustained, not an extrapolation. The baseline is the original
+// stack's 7.5 per core (30 endpoints on a four-core machine).
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { describeCores, withLab } from './media/lab.ts';
 import { isFull, isHeld, ladderRow, ladderTitle, runStep, type Step } from './media/ladder.ts';
 
-export const about = 'endpoints of 230 kbit/s each way that one core holds, statistics on, against the 7.5 of the old stack';
+export const about = "endpoints at 230 kbit/s each way that one core sustains with statistics, against the old stack's 7.5";
 
 const DECK_ENDPOINTS_PER_CORE = 7.5;
 const REACH = 1_500;
@@ -30,8 +32,9 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     return done;
   });
   const held = steps.filter(isHeld).at(-1);
-  if (held === undefined) out('not even the first step was held');
-  else out(`by its CPU at ${held.endpoints} endpoints a core would hold ${(held.endpoints / held.cores).toFixed(0)} (extrapolated)`);
+  if (held === undefined) out('not even the first step was sustained');
+  else
+    out(`extrapolated from the CPU usage at ${held.endpoints} endpoints, a core would sustain ${(held.endpoints / held.cores).toFixed(0)}`);
   return {
     figure: held?.endpoints ?? 0,
     unit: 'endpoints/core',

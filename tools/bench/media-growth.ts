@@ -1,7 +1,9 @@
-// CPU, lateness and memory of one core of generator at 100 to 4,000 endpoints with audio and video both ways: straight
-// until the core is full, and from there on windows that say so. The figure is how far the curve bends: CPU per
-// endpoint at the largest number that was held, over that at 500 (below 500 what a process costs by itself still
-// shows). A step that was full although no window says so is a wrong result that looks right, and fails the benchmark.
+// Measures CPU, lateness and memory of one generator core at 100 to 4,000 endpoints with two-way audio and video. Cost
+// should grow linearly until the core saturates, and windows should be tainted from then on.
+//
+// The result is the CPU per endpoint at the largest sustained count, relative to that at 500 (below which the process's
+// fixed cost still shows). A saturated step without a tainted window fails the benchmark, because it would be a wrong
+// result that looks right.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -9,12 +11,12 @@ import { describeCores, withLab } from './media/lab.ts';
 import { isFull, isHeld, ladderRow, ladderTitle, runStep, type Step } from './media/ladder.ts';
 import { fitLine } from './media/parse.ts';
 
-export const about = 'CPU, lateness and memory at 100 to 4,000 endpoints with media: straight until the core is full, marked from there on';
+export const about = 'CPU, lateness and memory at 100 to 4,000 endpoints with media: linear until the core saturates, tainted from then on';
 
 const STEPS = [100, 500, 1_000, 2_000, 4_000];
 const STEPS_QUICK = [100, 500, 1_500];
 const REFERENCE = 500;
-/** A tenth more CPU per endpoint than at 500 still reads as straight on a shared machine. */
+/** Up to 10% more CPU per endpoint than at 500 still counts as linear on a shared machine. */
 const REACH = 1.1;
 
 const cpuEach = ({ cores, endpoints }: Step): number => cores / endpoints;
@@ -24,8 +26,8 @@ function describeLine(held: readonly Step[]): void {
   const cpu = fitLine(held.map(({ endpoints, cores }) => [endpoints, cores]));
   const memory = fitLine(held.map(({ endpoints, span }) => [endpoints, span.residentBytes]));
   out(
-    `while not full: ${(cpu.slope * 1e6).toFixed(0)} us of CPU a second and endpoint (R2 ${cpu.rSquared.toFixed(4)}), ` +
-      `${(memory.slope / 1000).toFixed(1)} kB an endpoint (R2 ${memory.rSquared.toFixed(4)}) above ${(memory.intercept / 1e6).toFixed(0)} MB`,
+    `before saturation: ${(cpu.slope * 1e6).toFixed(0)} us of CPU per second and endpoint (R2 ${cpu.rSquared.toFixed(4)}), ` +
+      `${(memory.slope / 1000).toFixed(1)} kB per endpoint (R2 ${memory.rSquared.toFixed(4)}) above ${(memory.intercept / 1e6).toFixed(0)} MB`,
   );
 }
 
@@ -46,10 +48,10 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   describeLine(held);
   const unmarked = steps.filter((step) => isFull(step) && step.span.deltasTainted === 0);
   if (unmarked.length > 0)
-    throw new Error(`full, but no window is marked, at ${unmarked.map(({ endpoints }) => endpoints).join(', ')} endpoints`);
+    throw new Error(`saturated without a tainted window at ${unmarked.map(({ endpoints }) => endpoints).join(', ')} endpoints`);
   const reference = held.find(({ endpoints }) => endpoints === REFERENCE);
   const largest = held.at(-1);
   if (reference === undefined || largest === undefined) throw new Error(`${REFERENCE} endpoints were too many for this core`);
-  out(`largest number held: ${largest.endpoints}`);
+  out(`largest sustained count: ${largest.endpoints}`);
   return { figure: cpuEach(largest) / cpuEach(reference), unit: 'CPU/endpoint to that at 500', baseline: 1, reach: REACH, better: 'lower' };
 }

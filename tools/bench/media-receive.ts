@@ -1,8 +1,10 @@
-// RTP packets that the packet engine receives per CPU-second with the full statistics of RFC 3550 for each of 1,000
-// streams, against receive.c, which only counts. Both read what send.c sends; CPU is that of the receiving process, per
-// packet that it got. At a pace that both keep up with, which is what a generator lives on, and as fast as C sends; and
-// C twice, reading each packet as it comes and letting them gather for a millisecond as the engine does. The final line
-// is about the worse of the two paces, against the better of the two C programs.
+// Measures the RTP packets that the packet engine receives per CPU-second, with full RFC 3550 statistics for each of
+// 1,000 streams, against receive.c, which only counts. Both read from send.c, and the CPU time is that of the receiving
+// process.
+//
+// Each runs at a sustainable rate and at the sender's maximum. The C program runs twice: reading each packet
+// immediately, and batching for a millisecond as the engine does. The final line compares the worse of the two rates
+// with the better C variant.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -15,16 +17,13 @@ import { alternate, type Contender } from './media/rounds.ts';
 export const about = 'RTP packets received with full statistics per CPU-second against C with recvmmsg that only counts';
 
 const STREAMS = 1_000;
-/** As many as 2,000 calls' audio. */
+/** Equivalent to the audio of 2,000 calls. */
 const PACED_PER_S = 100_000;
 const RATES = [PACED_PER_S, 0];
 const PORT = 21_000;
 const SOURCE_PORT = 20_900;
 const IDLE_S = 30;
-/**
- * As the engine does when packets come this fast: it gives C its best, the time between packets in half-empty batches
- * costs more.
- */
+/** The engine's batching delay at this rate. It is C's best case, because half-empty batches cost more. */
 const GATHER_US = 1_000;
 const WARM_UP_MS = 1_500;
 
@@ -52,7 +51,7 @@ function engine(lab: Lab, seconds: number, rate: number): Contender {
       await program.stop('SIGKILL');
       const received = tally.sum(METRICS.packetsReceived);
       const drops = tally.health.reduce((sum, { socketDrops }) => sum + socketDrops, 0);
-      const words = `${network}, ${((received * 1000) / elapsedMs).toFixed(0)} a second at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, ${drops} dropped`;
+      const words = `${network}, ${((received * 1000) / elapsedMs).toFixed(0)} per second at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, ${drops} dropped`;
       return { figure: received / cpuSeconds, words };
     },
   };
@@ -60,7 +59,7 @@ function engine(lab: Lab, seconds: number, rate: number): Contender {
 
 function baseline(lab: Lab, seconds: number, rate: number, gatherUs: number): Contender {
   return {
-    name: `C${gatherUs > 0 ? ', gathering' : ''}, ${rateName(rate)}`,
+    name: `C${gatherUs > 0 ? ', batching' : ''}, ${rateName(rate)}`,
     async run() {
       const receiver = lab.baseline('receive', 'generator', [HOST, PORT, 1, IDLE_S, gatherUs]);
       await receiver.line();
@@ -68,7 +67,7 @@ function baseline(lab: Lab, seconds: number, rate: number, gatherUs: number): Co
       await sender.line((seconds + 10) * 1000);
       await receiver.stop();
       const { packets, cpuSeconds, drops } = figuresOf(await receiver.line(), ['packets', 'cpuSeconds', 'drops']);
-      const words = `${(packets / seconds).toFixed(0)} a second at ${(cpuSeconds / seconds).toFixed(2)} core, ${drops} dropped`;
+      const words = `${(packets / seconds).toFixed(0)} per second at ${(cpuSeconds / seconds).toFixed(2)} core, ${drops} dropped`;
       return { figure: packets / cpuSeconds, words };
     },
   };

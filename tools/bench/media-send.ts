@@ -1,7 +1,9 @@
-// RTP packets that the packet engine sends per CPU-second, against send.c with sendmmsg: 172-byte packets of 4,000
-// streams, sequence, timestamp and SSRC advancing. The engine paces (every stream has its own 20 ms grid), the C
-// program sends as fast as it goes, which is its best. Both send to receive.c on the other core, which drains them:
-// into a socket that nobody reads a packet costs the sender only half, because the kernel drops it early.
+// Measures the RTP packets that the packet engine sends per CPU-second, against send.c with sendmmsg: 172-byte packets
+// of 4,000 streams, with advancing sequence, timestamp and SSRC. The engine paces each stream on its own 20 ms grid,
+// whereas the C program sends as fast as it can, which is its best case.
+//
+// Both send to receive.c on the other core, which drains the sockets. Sending to an unread socket would cost only half
+// as much, because the kernel drops the packets early.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -25,7 +27,7 @@ async function startSink(lab: Lab): Promise<Program> {
   return sink;
 }
 
-/** What the sink read and what it was too slow for; ends it. */
+/** Stops the sink and describes the fraction of packets that it drained. */
 async function sinkWords(sink: Program): Promise<string> {
   await sink.stop();
   const { packets, drops } = figuresOf(await sink.line(), ['packets', 'drops']);
@@ -53,7 +55,7 @@ function engine(lab: Lab, seconds: number): Contender {
       await program.stop('SIGKILL');
       const sent = tally.sum(METRICS.packetsSent);
       const lateMs = tally.percentile(METRICS.sendLateness, 99);
-      const words = `${network}, ${((sent * 1000) / elapsedMs).toFixed(0)} a second at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, lateness p99 ${lateMs.toFixed(1)} ms, ${await sinkWords(sink)}`;
+      const words = `${network}, ${((sent * 1000) / elapsedMs).toFixed(0)} per second at ${((cpuSeconds * 1000) / elapsedMs).toFixed(2)} core, lateness p99 ${lateMs.toFixed(1)} ms, ${await sinkWords(sink)}`;
       return { figure: sent / cpuSeconds, words };
     },
   };
@@ -66,7 +68,7 @@ function baseline(lab: Lab, seconds: number, name: string, rate: number): Conten
       const sink = await startSink(lab);
       const sender = lab.baseline('send', 'generator', [HOST, 0, PORT, PORTS, STREAMS, seconds, rate]);
       const figures = figuresOf(await sender.line(), ['packets', 'cpuSeconds', 'seconds']);
-      const words = `${(figures.packets / figures.seconds).toFixed(0)} a second at ${(figures.cpuSeconds / figures.seconds).toFixed(2)} core, ${await sinkWords(sink)}`;
+      const words = `${(figures.packets / figures.seconds).toFixed(0)} per second at ${(figures.cpuSeconds / figures.seconds).toFixed(2)} core, ${await sinkWords(sink)}`;
       return { figure: figures.packets / figures.cpuSeconds, words };
     },
   };
@@ -74,7 +76,7 @@ function baseline(lab: Lab, seconds: number, name: string, rate: number): Conten
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds] = quick ? [1, 4] : [5, 6];
-  out(`${STREAMS} streams of 50 packets of 172 bytes a second to ${PORTS} ports of a reader; ${describeCores()}`);
+  out(`${STREAMS} streams of 50 packets of 172 bytes per second to ${PORTS} ports of a reader; ${describeCores()}`);
   return withLab(async (lab) => {
     const contenders = [
       engine(lab, seconds),

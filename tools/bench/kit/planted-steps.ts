@@ -1,4 +1,4 @@
-// Made-up timelines and noise, for measuring and testing what finds steps.
+// Synthetic timelines and noise, for benchmarking and testing step detection.
 
 import type { Rng } from '../../../node/base/rng.ts';
 import { changesOf, markersOf } from '../../../node/report/analysis/changes.ts';
@@ -6,7 +6,7 @@ import type { ChangedRun } from '../../../node/report/analysis/changes-figures.t
 import type { Change } from '../../../node/report/analysis/types.ts';
 import type { EventSummary, MetricSummary, TimelineReport } from '../../../node/report/summary-types.ts';
 
-/** Factors around one whose logarithms are AR(1) with this deviation. */
+/** Returns factors around one whose logarithms follow an AR(1) process with this standard deviation. */
 export function noiseOf({ float }: Rng, length: number, deviation: number, correlation: number): number[] {
   const normal = (): number => Math.sqrt(-2 * Math.log(1 - float())) * Math.cos(2 * Math.PI * float());
   let level = normal();
@@ -28,7 +28,7 @@ const DURATION: MetricSummary = {
   groups: [],
 };
 
-/** Of groups g0, g1 ... that make requests, by the second. */
+/** Returns the detected changes for per-second request data of groups g0, g1 and so on. */
 export function changesIn(columns: readonly GroupColumns[], events: readonly EventSummary[] = []): Change[] {
   const atMs = columns[0]!.planned.map((_, second) => second * 1000);
   const none = atMs.map(() => 0);

@@ -1,6 +1,6 @@
-// The embedded target with an observer in front: it writes down when each request came, from which endpoint (header
-// x-endpoint) and on which connection. It is outside everything that is measured, so what it saw is what happened, not
-// what the swarm says happened. Times are the machine's monotonic clock, which the nodes use too (adapters/clock.ts).
+// The built-in target with a recorder that logs each request's time, endpoint (header x-endpoint) and connection. It is
+// independent of the swarm, so it shows what really happened. Times are from the machine's monotonic clock, which the
+// nodes also use (adapters/clock.ts).
 
 import type { Socket } from 'node:net';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
@@ -28,7 +28,7 @@ export async function startRecordingTarget(): Promise<RecordingTarget> {
   const arrivals: Arrival[] = [];
   const connections = new WeakMap<Socket, number>();
   let connectionCount = 0;
-  // Node's own event, before any of fastify's work: the earliest moment at which the request can be known.
+  // Node's own event fires before Fastify does any work, so it gives the earliest timestamp.
   http.server.on('request', (request) => {
     const atMs = monotonicNowMs();
     const connection = connections.get(request.socket) ?? connectionCount++;

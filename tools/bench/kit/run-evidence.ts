@@ -1,5 +1,6 @@
-// What a finished run's folder says about who ran which shard when: claims from the log's entries, windows from
-// windows.bin, shards from the plan. For scenarios with one group, so that an endpoint's slot tells its shard.
+// Reads from a finished run's folder which node ran which shard, and when: claims from the log, windows from
+// windows.bin, and shards from the plan. It supports only scenarios with one group, where an endpoint's slot determines
+// its shard.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,16 +12,16 @@ import { RUN_FILES, readWindows } from '../../../node/runtime/run-folder.ts';
 export interface ClaimSpan {
   readonly claim: string;
   readonly node: NodeId;
-  /** Swarm time: from the start of the first to the end of the last window that has load of this claim. */
+  /** In swarm time, from the start of the first to the end of the last window with load of this claim. */
   readonly fromMs: number;
   readonly toMs: number;
 }
 
 export interface RunEvidence {
-  /** Who said that it owns the claim ('shard.epoch'). */
+  /** The node that made each claim ('shard.epoch'). */
   readonly claimants: ReadonlyMap<string, NodeId>;
   readonly spans: readonly ClaimSpan[];
-  /** Shard of an endpoint's slot. */
+  /** Returns the shard of an endpoint's slot. */
   readonly shardOf: (endpoint: number) => ShardId;
 }
 
@@ -65,7 +66,7 @@ function spansIn(folder: string): ClaimSpan[] {
 export function readEvidence(folder: string): RunEvidence {
   const { shards } = JSON.parse(readFileSync(join(folder, RUN_FILES.plan), 'utf8')) as PlanFile;
   const stripes = shards[0]?.stripes ?? 1;
-  if (shards.some((shard) => shard.stripes !== stripes)) throw new Error('evidence is read of scenarios with one group only');
+  if (shards.some((shard) => shard.stripes !== stripes)) throw new Error('only scenarios with one group are supported');
   const byStripe = new Map(shards.map(({ stripe, id }) => [stripe, id]));
   return {
     claimants: claimantsIn(folder),
@@ -74,7 +75,7 @@ export function readEvidence(folder: string): RunEvidence {
   };
 }
 
-/** Two claims of one shard, both with load in windows that overlap in swarm time; null when there are none. */
+/** Describes two claims of one shard whose load overlaps in swarm time, or returns null if there are none. */
 export function overlapOf(spans: readonly ClaimSpan[]): string | null {
   for (const one of spans) {
     for (const other of spans) {

@@ -1,8 +1,9 @@
-// Real processes for the benchmarks: a bundle of its own, `quilt-swarm` commands as a user starts them, questions to
-// their nodes, and what /proc says about them. The bundle lies in a temporary folder whose path is in the command line
-// of every process that comes of it - nodes, workers - so the kit finds them all without keeping books. Nothing
-// outlives the benchmark: at the end and at Ctrl-C everything is killed and the folder removed, and by kill -9 of the
-// benchmark the kernel kills what it started (setpriv), which takes the rest with it.
+// A harness that runs real `quilt-swarm` processes for benchmarks, from a private build, and queries their nodes. The
+// build's temporary folder appears in the command line of every node and worker, which is how the harness finds them
+// all.
+//
+// Nothing outlives the benchmark. At the end or on Ctrl-C, all processes are killed and the folder is removed; after
+// kill -9, the kernel kills the direct children (setpriv), which take the rest with them.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -22,20 +23,20 @@ const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
 export const sleep = (ms: number): Promise<void> => wait(clock, ms);
 
 export interface StartInit {
-  /** The program; default: the kit's bundle. */
+  /** The program to run. Default: the harness's build. */
   readonly entry?: string;
   readonly ticket?: string;
-  /** The words before the command, for a machine of a lab. */
+  /** Command prefix that runs it on a lab host. */
   readonly inside?: readonly string[];
 }
 
 export interface Started {
   readonly pid: number;
   readonly startedAtMs: number;
-  /** Everything printed so far, both streams. */
+  /** Returns all output so far, from both streams. */
   readonly text: () => string;
   readonly isRunning: () => boolean;
-  /** Null while it runs, and when a signal ended it. */
+  /** Returns null while the process runs, or if a signal killed it. */
   readonly exitCode: () => number | null;
   readonly ended: Promise<void>;
 }
@@ -44,15 +45,15 @@ export interface SwarmKit {
   readonly folder: string;
   writeScenario(text: string): string;
   start(args: readonly string[], init?: StartInit): Started;
-  /** Pids of all processes that came of this kit; zombies are gone (they have no command line). */
+  /** Returns the PIDs of all processes of this harness. Zombies are excluded, because they have no command line. */
   pids(): number[];
 }
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-/** Killed processes need a moment to go; beyond this the kernel holds them. */
+/** Time limit for killed processes to disappear. Beyond it, they are stuck in the kernel. */
 const GONE_MS_MAX = 5_000;
 
-/** Processes whose command line has `mark` in it, this one left out. */
+/** Returns the other processes whose command line contains `text`. */
 function pidsWith(mark: string): number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
@@ -60,7 +61,7 @@ function pidsWith(mark: string): number[] {
       try {
         return readFileSync(join('/proc', name, 'cmdline'), 'utf8').includes(mark);
       } catch {
-        return false; // It ended while we looked.
+        return false; // The process exited in the meantime.
       }
     })
     .map(Number);
@@ -70,7 +71,7 @@ export function kill(pid: number, signal: NodeJS.Signals = 'SIGKILL'): void {
   try {
     process.kill(pid, signal);
   } catch {
-    // Gone already.
+    // The process has already exited.
   }
 }
 
@@ -102,7 +103,7 @@ async function close(folder: string): Promise<void> {
   rmSync(folder, { recursive: true, force: true });
 }
 
-/** Runs `work` with a kit, and leaves nothing behind, however it ends. */
+/** Runs `work` with a harness, and always cleans up afterward. */
 export async function withSwarmKit<T>(work: (kit: SwarmKit) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-bench-'));
   const onSignal = (signal: NodeJS.Signals): void => {
@@ -128,10 +129,7 @@ export async function withSwarmKit<T>(work: (kit: SwarmKit) => Promise<T>): Prom
   }
 }
 
-/**
- * Waits until `look` finds something; throws with these processes' own words when one of them ended, or when `limitMs`
- * has passed.
- */
+/** Waits until `poll` returns a value. Throws with the output of these processes if one of them exits or `limitMs` passes. */
 export async function until<T>(
   what: string,
   look: () => Promise<T | null> | T | null,
@@ -146,17 +144,17 @@ export async function until<T>(
     const isEnded = of.some((each) => !each.isRunning());
     if (isEnded || monotonicNowMs() > untilMs) {
       const words = of.map((each) => `[${each.pid}] ${each.text().slice(-1000)}`).join('\n');
-      throw new Error(`${isEnded ? 'a process ended' : `${limitMs} ms passed`} in vain until ${what}:\n${words}`);
+      throw new Error(`${isEnded ? 'a process exited' : `${limitMs} ms passed`} while waiting until ${what}:\n${words}`);
     }
     await sleep(pollMs);
   }
 }
 
-/** The ticket that `quilt-swarm seed` prints first. */
+/** Returns the ticket that `quilt-swarm seed` prints first. */
 export const ticketOf = (seed: Started): Promise<string> =>
   until('the seed prints its ticket', () => /^(quilt\S+)\n/m.exec(seed.text())?.[1] ?? null, [seed]);
 
-/** What the node with this data folder says itself, without asking its coordinator; null while nobody answers. */
+/** Returns the status of the node with this data folder, without querying its coordinator, or null if it does not respond. */
 export async function statusOf(dataFolder: string): Promise<StatusView | null> {
   const answer = await askControl(socketPathOf(dataFolder), { ask: 'status', direct: true });
   return answer.ok && answer.value.ok ? (answer.value.value as StatusView) : null;

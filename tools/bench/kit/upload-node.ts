@@ -1,6 +1,6 @@
-// The process that upload-1g measures: what a node does for its artifacts and nothing else. Arguments: the folder and
-// the store's address; the S3 variables are in the environment. Collects until a line comes on standard input, then
-// takes the rest, and prints one line of JSON: what it cost in all, its own start included.
+// The process that upload-1g measures: a node's artifact collection and nothing else. Its arguments are the folder and
+// the store's address, and the S3 settings come from the environment. It collects until a line arrives on standard
+// input, uploads the rest, and prints its total cost, including startup, as one JSON line.
 
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { environmentVariable } from '../../../node/adapters/environment.ts';
@@ -41,7 +41,7 @@ const end = await collector.finish(never);
 const { user, system } = process.cpuUsage();
 const residentMbMax = (process.resourceUsage().maxRSS * 1024) / 1e6;
 const wallS = (monotonicNowMs() - startedMs) / 1000;
-// Is it all there? Not part of what the node pays: the coordinator asks.
+// Check completeness after measuring, because that is the coordinator's work and not the node's.
 const manifest = await writeManifest({ store: store.value, runId: 'bench', roster: ['node'], signal: never });
 if (!end.isWhole || !manifest.ok) throw new Error(JSON.stringify([end, manifest]));
 const { gaps, fileCount, totalBytes } = manifest.value;

@@ -1,5 +1,5 @@
-// The process that sip-calls.ts and h323-calls.ts measure: one signalling stack without media, in a process as a worker
-// is one. It answers calls, or makes them at a fixed rate and says the result.
+// The process that sip-calls.ts and h323-calls.ts measure: one signaling stack without media, in a separate process
+// like a worker. It either answers calls, or places them at a fixed rate and reports the result.
 
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
@@ -18,9 +18,9 @@ export type Signalling = { readonly sip: 'udp' | 'tcp' } | { readonly h323: Proc
 
 export interface PartyOrder {
   readonly signalling: Signalling;
-  /** The callee's. */
+  /** The callee's port. */
   readonly port: number;
-  /** Null: this is the callee. */
+  /** Null makes this process the callee. */
   readonly rate: CallRate | null;
 }
 
@@ -38,7 +38,7 @@ const clock = createTimers({
 let retransmissions = 0;
 const parts = {
   clock,
-  // Two ends that draw the same numbers never settle who is master.
+  // Seed by PID, because two ends with the same random numbers never resolve master/slave determination.
   random: createRng(process.pid).float,
   network: createUdpNetwork({ nowMs: monotonicNowMs }),
   onCount(kind: string, count: number): void {
@@ -46,7 +46,7 @@ const parts = {
   },
 };
 
-/** SIPp's, so that messages are as long. */
+/** The same SDP as SIPp's, so that the messages have the same size. */
 const sdp = [
   'v=0',
   `o=user1 53655765 2353687637 IN IP4 ${HOST}`,

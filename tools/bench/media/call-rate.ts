@@ -1,5 +1,5 @@
-// Calls at a fixed rate in this process, each held for a moment and hung up, whatever the protocol. It records what a
-// group records of each call. The first calls warm the process up and are not counted.
+// Places calls at a fixed rate in this process, for any protocol, holding each briefly before hanging up. It records
+// the same metrics per call as a group does. The first calls are a warm-up and are not counted.
 
 import type { Clock } from '../../../node/base/clock.ts';
 import { createStatistics } from '../../../node/report/stats.ts';
@@ -14,19 +14,19 @@ export interface CallRate {
 }
 
 export interface CallResult {
-  /** Set up and torn down, of those that count. */
+  /** Counted calls that were set up and torn down. */
   readonly completed: number;
-  /** By cause. */
+  /** Failure counts by cause. */
   readonly failed: Readonly<Record<string, number>>;
-  /** User and system, from the first call that counts to the end of the last. */
+  /** User and system time from the first counted call to the end of the last. */
   readonly cpuSeconds: number;
   readonly elapsedMs: number;
 }
 
-/** Makes one call. `onEnd` gets the cause of a failure, or null. */
+/** Places one call. `onEnd` receives the cause of a failure, or null. */
 export type Dial = (dueMs: number, onUp: (call: { hangUp(): void }) => void, onEnd: (cause: string | null) => void) => void;
 
-/** `onWarm`: the first call that counts begins. */
+/** `onWarm` is called when the first counted call starts. */
 export function callAtRate(clock: Clock, rate: CallRate, dial: Dial, onWarm: () => void): Promise<CallResult> {
   const { ratePerS, warmUpCalls, calls, holdMs } = rate;
   const { promise, resolve } = Promise.withResolvers<CallResult>();

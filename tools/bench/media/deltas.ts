@@ -1,7 +1,6 @@
-// What a generator's process measured between two moments: its deltas (worker/protocol.ts) added up from the encoded
-// series, as a coordinator does, so that a benchmark sees what a report would say; and beside them what the kernel says
-// of its CPU and memory. Spans begin and end with a delta, and counts and CPU belong together to within the time that a
-// message takes.
+// Measures a generator process over a time span. Its deltas (worker/protocol.ts) are summed from the encoded series, as
+// a coordinator does, so the benchmark sees what a report would show; CPU and memory come from the kernel. A span
+// starts and ends with a delta, so counts and CPU time match to within one message's latency.
 
 import { createHistogram, type Histogram, mergeEncoded, valueAtPercentile } from '../../../node/report/histogram.ts';
 import type { ErrorCount, Series } from '../../../node/report/stats-types.ts';
@@ -11,17 +10,17 @@ import { message, type Program } from './lab.ts';
 
 export type Delta = Extract<FromWorker, { type: 'delta' }>;
 
-/** Series of a span, each over all its tags. */
+/** The series of a span, each aggregated over all its tags. */
 export interface Tally {
-  /** Of a counter; 0 when there is none. */
+  /** Returns the sum of a counter, or 0 if it is absent. */
   readonly sum: (metric: string) => number;
-  /** Last level of a gauge, summed over its tags; 0 when there is none. */
+  /** Returns the last value of a gauge, summed over its tags, or 0 if it is absent. */
   readonly level: (metric: string) => number;
-  /** How often a rate was true, and of how many. */
+  /** Returns the pass and total counts of a rate. */
   readonly rate: (metric: string) => { readonly pass: number; readonly total: number };
-  /** Of a trend, `percentile` from 0 to 100; NaN when nothing was recorded. */
+  /** Returns a percentile (0 to 100) of a trend, or NaN if nothing was recorded. */
   readonly percentile: (metric: string, percentile: number) => number;
-  /** Samples of a trend. */
+  /** Returns the sample count of a trend. */
   readonly count: (metric: string) => number;
   readonly errors: readonly ErrorCount[];
   readonly health: readonly WorkerHealth[];
@@ -29,11 +28,11 @@ export interface Tally {
 
 export interface Span {
   readonly elapsedMs: number;
-  /** User and system, all threads. */
+  /** User and system time of all threads. */
   readonly cpuSeconds: number;
-  /** At the end. */
+  /** Measured at the end of the span. */
   readonly residentBytes: number;
-  /** Deltas, and how many of them the generator marked as not to be trusted, with its reasons. */
+  /** The number of deltas, the number that were tainted, and the reasons. */
   readonly deltas: number;
   readonly deltasTainted: number;
   readonly taints: readonly string[];
@@ -76,14 +75,14 @@ export function tallyOf(deltas: readonly Delta[]): Tally {
 
 const asDelta = (received: unknown): Delta | null => ((received as FromWorker).type === 'delta' ? (received as Delta) : null);
 
-/** From the next delta on, over so many of them (one a second). */
+/** Measures `seconds` deltas (one per second), starting after the next one. */
 export async function measureDeltas(program: Program, seconds: number): Promise<Span> {
   await message(program, asDelta);
   const startMs = performance.now();
   const startCpu = program.cpuSeconds();
   const deltas: Delta[] = [];
   while (deltas.length < seconds) deltas.push(await message(program, asDelta));
-  // As the node judges them (runtime/health.ts), not only what the engine says of itself.
+  // Apply the node's taint rules (runtime/health.ts), not only the engine's own reports.
   const reasons = deltas.map(({ health }) => reasonsOf([health]));
   return {
     elapsedMs: performance.now() - startMs,

@@ -1,5 +1,5 @@
-// The process of engine-load.ts: opens one packet engine as a worker would, opens the streams it is told to, and sends
-// a delta a second over its channel, in a worker's own form. Ends when the channel closes.
+// The child process of engine-load.ts. It opens one packet engine and the requested streams, as a worker would, and
+// sends a worker-format delta over its IPC channel every second. It exits when the channel closes.
 
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { createRng } from '../../../node/base/rng.ts';
@@ -18,7 +18,7 @@ import { type EngineLoadInit, type FromChild, PREFIX } from './engine-load.ts';
 
 const HOST = '127.0.0.1';
 const PERIOD_MS = 1000;
-/** Streams begin this long after the order, so that opening them is over by then. */
+/** Delay before the streams start, so that all are open by then. */
 const LEAD_MS = 1000;
 
 const rng = createRng(1);
@@ -45,7 +45,7 @@ function deliver(): void {
   const { series, errors } = statistics.snapshot();
   send({ type: 'delta', series, errors, load: [], health: health.take(nowMs, nowMs - nextDeltaMs) });
   nextDeltaMs += PERIOD_MS * (1 + Math.floor((nowMs - nextDeltaMs) / PERIOD_MS));
-  // Timers cut fractions off; a delta before its time would be followed by an empty one.
+  // Round up, because timers truncate fractions and an early delta would be followed by an empty one.
   timer = setTimeout(deliver, Math.ceil(nextDeltaMs - nowMs));
 }
 
@@ -83,7 +83,7 @@ function openStream(
   startMs: number,
 ): void {
   const payloadType = script.kind === 'audio' ? 0 : 96;
-  // As people come: in no phase with each other.
+  // Random phases, as with real users.
   const startAtMs = startMs + rng.float() * script.cycleMs;
   engine.openStream({
     mile,
@@ -96,7 +96,7 @@ function openStream(
     },
     ssrc: rng.uint32(),
     firstSequence: rng.below(0x10000),
-    // The machine's clock, so that a far end on it knows when each packet was due.
+    // Use the machine's clock, so that a local peer can compute when each packet was due.
     firstTimestamp: Math.round((startAtMs * script.clockRateHz) / 1000) >>> 0,
     cname: `bench-${endpoint}`,
     script: load.isSending ? script : null,

@@ -1,6 +1,6 @@
-// The packet engine under load in a process of its own (engine-child.ts), as the benchmark starts it. The child does
-// what a worker does - one engine, real statistics folded into a delta every second, the worker's own health meter - so
-// that its CPU is what media costs in a worker, signalling left out.
+// Starts the packet engine under load in a separate process (engine-child.ts). The child does what a worker does (one
+// engine, real statistics in a delta every second, the worker's health meter), so its CPU time is the cost of media in
+// a worker without signaling.
 
 import type { Impairment } from '../../../node/plan/impairment.ts';
 import { type Lab, message, type Program } from './lab.ts';
@@ -9,26 +9,26 @@ export type Profile = 'audio-80k' | 'video-150k';
 
 export interface EngineLoadInit {
   readonly endpoints: number;
-  /** One stream each, of every endpoint. */
+  /** Every endpoint has one stream per profile. */
   readonly profiles: readonly Profile[];
   readonly isSending: boolean;
   readonly isReceiving: boolean;
-  /** Where the peer is: endpoint i speaks with port + i % ports. */
+  /** The peer's ports: endpoint i uses remotePort + i % remotePorts. */
   readonly remotePort: number;
   readonly remotePorts: number;
-  /** Local ports that all endpoints share, or one for each endpoint. */
+  /** Number of local ports that all endpoints share, or 'own' for one per endpoint. */
   readonly localPorts: number | 'own';
-  /** The first of them, the others follow; null: any. */
+  /** First of the consecutive local ports, or null for any. */
   readonly localPort: number | null;
-  /** SSRC of endpoint 0's peer, counting up; null: the peer echoes. */
+  /** SSRC of endpoint 0's peer, incremented per endpoint. Null if the peer echoes. */
   readonly remoteSsrc: number | null;
-  /** Of every endpoint. */
+  /** Applied to every endpoint. */
   readonly impairment?: Impairment | undefined;
 }
 
 export type FromChild = { readonly type: 'started' } | { readonly type: 'opened'; readonly network: 'mmsg' | 'dgram' };
 
-/** Resolves when all streams are open and due to send from now on. */
+/** Resolves when all streams are open and scheduled. */
 export async function startEngineLoad(lab: Lab, load: EngineLoadInit): Promise<{ program: Program; network: 'mmsg' | 'dgram' }> {
   const program = lab.fork('generator', 'tools/bench/media/engine-child.ts');
   await message(program, (received) => ((received as FromChild).type === 'started' ? true : null));
@@ -39,7 +39,7 @@ export async function startEngineLoad(lab: Lab, load: EngineLoadInit): Promise<{
   return { program, network: (await opened).network };
 }
 
-/** Of the metrics' names, as in the `sip` type. */
+/** Metric name prefix, as in the `sip` type. */
 export const PREFIX = 'sip';
 /** The engine's metrics that the benchmarks read. */
 export const METRICS = {

@@ -1,7 +1,7 @@
-// The processes of a media benchmark: C baselines built into a temporary folder, SIPp, our own generators. Each
-// generator runs alone on one core and everything else on the others (taskset, where it is installed), so that "a core
-// of generator" is one and the peer's work is not in it. CPU and memory are what the kernel says of the process.
-// Whatever was started is killed at the end, and by the kernel when the benchmark itself is killed.
+// Manages the processes of a media benchmark: C baselines built in a temporary folder, SIPp, and quilt-swarm's
+// generators. The generator is pinned to one core and everything else to the others (with taskset, if installed), so
+// the peer's work is not counted. CPU and memory come from /proc. All processes are killed at the end, or by the kernel
+// if the benchmark itself is killed.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,7 +18,7 @@ export const HOST = '127.0.0.1';
 export const root = fileURLToPath(new URL('../../../', import.meta.url));
 const tasksetPath = '/usr/bin/taskset';
 const STOP_MS_MAX = 5_000;
-/** SIPp draws a screen a second that nobody reads. */
+/** Limit on buffered lines, because SIPp prints a screen every second that is never read. */
 const LINES_MAX = 1_000;
 
 export type Baseline = 'send' | 'receive' | 'echo' | 'webcast';
@@ -27,32 +27,29 @@ type Side = 'generator' | 'peer';
 export interface Program {
   readonly pid: number;
   readonly child: ChildProcess;
-  /** The next line of its standard output. Rejects with its last words when it ended first, or after `limitMs`. */
+  /** Returns the next line of standard output. Rejects with the end of its standard error if it exits first, or after `limitMs`. */
   readonly line: (limitMs?: number) => Promise<string>;
-  /** CPU seconds so far, user and system, all threads. Throws when it is gone. */
+  /** Returns the user and system CPU seconds of all threads so far. Throws if the process has exited. */
   readonly cpuSeconds: () => number;
   readonly residentBytes: () => number;
   readonly isRunning: () => boolean;
-  /** Sends the signal (default SIGTERM) and waits for its end; SIGKILL after five seconds. */
+  /** Sends the signal (default SIGTERM) and waits for the exit. Sends SIGKILL after five seconds. */
   readonly stop: (signal?: NodeJS.Signals) => Promise<void>;
   readonly ended: Promise<void>;
 }
 
 export interface Lab {
   readonly folder: string;
-  /** A C baseline, already running. Throws when this machine has no compiler. */
+  /** Builds and starts a C baseline. Throws if this machine has no compiler. */
   readonly baseline: (name: Baseline, side: Side, args: readonly (string | number)[]) => Program;
   readonly start: (side: Side, command: string, args: readonly (string | number)[]) => Program;
-  /** A Node process of ours with an IPC channel, as a node forks its workers. */
+  /** Starts a Node script with an IPC channel, as a node forks its workers. */
   readonly fork: (side: Side, script: string, nodeFlags?: readonly string[]) => Program;
 }
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/**
- * The last processor that this process may use is the generator's, the rest the peers'; null with a single one, or
- * without taskset.
- */
+/** The generator gets the last allowed CPU and the peers the rest. Null with a single CPU or without taskset. */
 const sides: Readonly<Record<Side, string>> | null = (() => {
   const allowed = /^Cpus_allowed_list:\s*(\S+)/m.exec(existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '');
   const cores = cpuListOf(allowed?.[1] ?? '');
@@ -60,13 +57,13 @@ const sides: Readonly<Record<Side, string>> | null = (() => {
   return { generator: String(cores.at(-1)), peer: cores.slice(0, -1).join(',') };
 })();
 
-/** One line about how the cores are shared out, for the benchmark's output. */
+/** Describes the CPU pinning, for the benchmark's output. */
 export function describeCores(): string {
-  if (sides === null) return `not pinned: ${availableParallelism()} processors, ${existsSync(tasksetPath) ? '' : 'no '}taskset`;
-  return `pinned: generator on processor ${sides.generator}, peer on ${sides.peer}`;
+  if (sides === null) return `not pinned: ${availableParallelism()} CPUs, ${existsSync(tasksetPath) ? '' : 'no '}taskset`;
+  return `pinned: generator on CPU ${sides.generator}, peer on ${sides.peer}`;
 }
 
-/** For a process that was started elsewhere, with all its threads. */
+/** Pins all threads of a process that was started elsewhere. */
 export function moveTo(side: Side, pid: number): void {
   if (sides !== null) execFileSync(tasksetPath, ['--all-tasks', '--pid', '--cpu-list', sides[side], String(pid)]);
 }
@@ -86,14 +83,14 @@ function build(name: Baseline, folder: string): string {
 }
 
 /**
- * The command as it is started: dies with this process, runs on its side's core. Both replace themselves by the
- * command, so its pid is the child's.
+ * Wraps the command so that it dies with this process and runs on its side's CPUs. Both wrappers exec the command, so
+ * the child's PID is the command's.
  */
 function wrapped(side: Side, command: string, args: readonly (string | number)[]): string[] {
   return killedWithParent([...(sides === null ? [] : [tasksetPath, '-c', sides[side]]), command, ...args.map(String)]);
 }
 
-/** Lines as they come, for who asks and for who has not asked yet. */
+/** Buffers the child's output lines until they are requested. */
 function lineQueue(child: ChildProcess, ended: Promise<void>, name: string): Program['line'] {
   const lines: string[] = [];
   let words = '';
@@ -115,8 +112,8 @@ function lineQueue(child: ChildProcess, ended: Promise<void>, name: string): Pro
     for (;;) {
       const line = lines.shift();
       if (line !== undefined) return line;
-      if (isEnded) throw new Error(`${name} ended without a word on stdout: ${words.trim()}`);
-      if (performance.now() > untilMs) throw new Error(`${name} said nothing for ${limitMs} ms: ${words.trim()}`);
+      if (isEnded) throw new Error(`${name} exited without output on stdout: ${words.trim()}`);
+      if (performance.now() > untilMs) throw new Error(`${name} printed nothing for ${limitMs} ms: ${words.trim()}`);
       await new Promise<void>((resolve) => {
         const late = setTimeout(resolve, Math.max(1, untilMs - performance.now()));
         wake = () => {
@@ -133,7 +130,7 @@ export const residentBytesOf = (pid: number): number =>
 
 function program(child: ChildProcess, name: string): Program {
   const ended = new Promise<void>((resolve) => {
-    // 'close' means that its output was read; it does not come where only an IPC channel was open and we closed it.
+    // 'close' means that the output was read. It never fires if only an IPC channel was open and this side closed it.
     child.once(child.stdout === null ? 'exit' : 'close', () => resolve());
     child.once('error', () => resolve());
   });
@@ -157,7 +154,7 @@ function program(child: ChildProcess, name: string): Program {
   };
 }
 
-/** Runs `work`, then ends what it started and removes the folder, however it went. */
+/** Runs `work`, and then always stops its processes and removes the folder. */
 export async function withLab<T>(work: (lab: Lab) => Promise<T>): Promise<T> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-bench-'));
   const programs: Program[] = [];
@@ -165,9 +162,9 @@ export async function withLab<T>(work: (lab: Lab) => Promise<T>): Promise<T> {
     const [first, ...rest] = wrapped(side, command, args) as [string, ...string[]];
     const stdio = isForked ? (['ignore', 'inherit', 'inherit', 'ipc'] as const) : (['pipe', 'pipe', 'pipe'] as const);
     const child = spawn(first, rest, { cwd: folder, stdio: [...stdio], serialization: 'advanced' });
-    // A program that ended early has no stdin any more; that it ended is told by `line` and `ended`.
+    // Ignore write errors after an early exit, which `line` and `ended` report.
     child.stdin?.on('error', () => {});
-    // Node keeps messages for a listener to come; then what was measured long ago would be taken for the next.
+    // Without a listener Node buffers messages, and an old measurement would be mistaken for the next one.
     if (isForked) child.on('message', () => {});
     const started = program(child, command);
     programs.push(started);
@@ -186,9 +183,7 @@ export async function withLab<T>(work: (lab: Lab) => Promise<T>): Promise<T> {
   }
 }
 
-/**
- * The next message of a forked process that `choose` accepts. Rejects when the process ends first, or after `limitMs`.
- */
+/** Returns the next message from a forked process that `choose` accepts. Rejects if the process exits first, or after `limitMs`. */
 export async function message<T>(from: Program, choose: (received: unknown) => T | null, limitMs = 30_000): Promise<T> {
   const ending = new AbortController();
   const late = setTimeout(() => ending.abort(), limitMs);
@@ -202,7 +197,7 @@ export async function message<T>(from: Program, choose: (received: unknown) => T
   } catch (error) {
     if (!ending.signal.aborted) throw error;
     throw new Error(
-      from.isRunning() ? `process ${from.pid} did not answer in ${limitMs} ms` : `process ${from.pid} ended before its answer`,
+      from.isRunning() ? `process ${from.pid} did not respond in ${limitMs} ms` : `process ${from.pid} exited before it responded`,
     );
   } finally {
     clearTimeout(late);

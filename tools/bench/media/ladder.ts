@@ -1,6 +1,6 @@
-// Endpoints with audio-80k and video-150k both ways against echo.c, more and more of them: one step of the ladder and
-// how it reads as a row of a table. A step is held when the core that the generator is pinned to still does its work in
-// time; what decides is said in `isHeld`, and nothing of it is the peer's.
+// Runs one step of a load ladder, with endpoints that exchange audio-80k and video-150k with echo.c, and formats it as
+// a table row. A step is sustained if the generator's pinned core keeps up (`isSustained`); the peer's performance is
+// not a criterion.
 
 import { scriptPacketsPerSecond } from '../../../node/media/packet-script.ts';
 import { profileScript } from '../../../node/media/sources.ts';
@@ -11,10 +11,10 @@ import { figuresOf } from './parse.ts';
 
 export const PROFILES: readonly Profile[] = ['audio-80k', 'video-150k'];
 const PORT = 21_000;
-/** Several, so that their receive buffers together hold what comes while the echo waits for its core. */
+/** Several ports, so that their receive buffers can hold the packets that arrive while the echo waits for its core. */
 const PORTS = 8;
 const WARM_UP_MS = 2_500;
-/** What a packet may be late. */
+/** Maximum send lateness of a packet. */
 export const LATENESS_MS_MAX = 5;
 const CORE_FULL = 0.97;
 
@@ -24,11 +24,11 @@ export interface Step {
   readonly span: Span;
   readonly cores: number;
   readonly latenessMsP99: number;
-  /** Packets sent, against those that were due. */
+  /** Fraction of the due packets that were sent. */
   readonly sentShare: number;
-  /** Of the packets expected back, by the engine. */
+  /** Fraction of the expected echoes that were lost, as measured by the engine. */
   readonly lostShare: number;
-  /** Packets dropped at sockets of ours, and at the echo's. */
+  /** Packets dropped at the generator's sockets, and at the echo's. */
   readonly ownDrops: number;
   readonly echoDrops: number;
   readonly echoCores: number;
@@ -75,10 +75,10 @@ export async function runStep(lab: Lab, endpoints: number, seconds: number): Pro
   };
 }
 
-/** The generator is at its end: too busy, or losing packets itself. */
+/** Whether the generator is saturated: too busy, or dropping packets itself. */
 export const isFull = ({ cores, ownDrops }: Step): boolean => cores > CORE_FULL || ownDrops > 0;
 
-/** Everything sent in time and measured, by one core, without a window marked. */
+/** Whether one core sent and measured everything on time, without a tainted window. */
 export const isHeld = (step: Step): boolean => !isFull(step) && step.latenessMsP99 <= LATENESS_MS_MAX && step.span.deltasTainted === 0;
 
 const columns: readonly (readonly [title: string, value: (step: Step) => string])[] = [

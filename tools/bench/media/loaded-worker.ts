@@ -1,5 +1,5 @@
-// A real worker process, as a node runs it: set up with a scenario, given all shards of one claim each, its deltas to be
-// read. The node is left out, and with it grants that end and claims that move.
+// Runs a real worker process as a node would: sets it up with a scenario and gives it every shard, so that its deltas
+// can be read. There is no node, so grants never expire and claims never move.
 
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
@@ -18,7 +18,7 @@ export interface LoadedWorkerInit {
 const SCENARIO_FILE = 'bench.yaml';
 const GRANT_MS = 600_000;
 
-/** Resolves when the worker has its load; endpoints then start when the scenario says. */
+/** Resolves when the worker has its shards. Endpoints then start on the scenario's schedule. */
 export async function startLoadedWorker(lab: Lab, { scenarioText, targets, nodeFlags = [] }: LoadedWorkerInit): Promise<Program> {
   const types = await loadEndpointTypes();
   const parsed = parseScenario(scenarioText, SCENARIO_FILE, { endpointTypes: [...types.values()] });

@@ -1,8 +1,7 @@
-// Reading what the programs of a benchmark print, and the little arithmetic on it: the C baselines' JSON lines, the
-// kernel's processor lists, straight lines through measured points. Pure, so that a wrong figure can be told from a
-// wrong reading.
+// Parsers and arithmetic for benchmark output: the JSON lines of the C baselines, the kernel's CPU lists, and linear
+// fits. They are pure, so they can be tested separately from the measurements.
 
-/** Processors of a kernel list such as `0-2,5`. */
+/** Parses a kernel CPU list such as `0-2,5`. */
 export function cpuListOf(text: string): number[] {
   return text
     .split(',')
@@ -13,7 +12,7 @@ export function cpuListOf(text: string): number[] {
     });
 }
 
-/** A line of numbers by name, as send.c, receive.c and echo.c print them. Throws when a wanted one is missing. */
+/** Parses a JSON line of numbers from send.c, receive.c or echo.c. Throws if a requested field is missing. */
 export function figuresOf<const Name extends string>(line: string, names: readonly Name[]): Record<Name, number> {
   const parsed = JSON.parse(line) as Record<string, unknown>;
   const wrong = names.filter((name) => typeof parsed[name] !== 'number');
@@ -21,21 +20,21 @@ export function figuresOf<const Name extends string>(line: string, names: readon
   return parsed as Record<Name, number>;
 }
 
-/** Seconds in a line of the shell's `times`: user and system, such as `0m1.230s 0m0.045s`. */
+/** Returns the user plus system seconds in a line of the shell's `times`, such as `0m1.230s 0m0.045s`. */
 export function shellTimesOf(line: string): number {
   const times = [...line.matchAll(/(\d+)m([\d.]+)s/g)];
-  if (times.length !== 2) throw new Error(`no two times in ${line}`);
+  if (times.length !== 2) throw new Error(`expected two times in ${line}`);
   return times.reduce((sum, [, minutes, seconds]) => sum + Number(minutes) * 60 + Number(seconds), 0);
 }
 
 export interface Line {
   readonly slope: number;
   readonly intercept: number;
-  /** Share of the variance that the line explains, 0 to 1 (coefficient of determination). */
+  /** Coefficient of determination, from 0 to 1. */
   readonly rSquared: number;
 }
 
-/** Least squares through at least two points of different x. */
+/** Least-squares fit through at least two points with different x. */
 export function fitLine(points: readonly (readonly [x: number, y: number])[]): Line {
   const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
   const meanX = mean(points.map(([x]) => x));
@@ -44,7 +43,7 @@ export function fitLine(points: readonly (readonly [x: number, y: number])[]): L
   const xx = sum((x) => x * x);
   const xy = sum((x, y) => x * y);
   const yy = sum((_, y) => y * y);
-  if (points.length < 2 || xx === 0) throw new Error('a line needs two points of different x');
+  if (points.length < 2 || xx === 0) throw new Error('a line needs two points with different x');
   const slope = xy / xx;
   return { slope, intercept: meanY - slope * meanX, rSquared: yy === 0 ? 1 : xy ** 2 / (xx * yy) };
 }

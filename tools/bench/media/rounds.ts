@@ -1,16 +1,16 @@
-// Rounds that alternate between the things compared, so that a machine that is slow for a minute is slow for all of
-// them, and the median of each.
+// Runs the contenders of a benchmark in alternating rounds and takes the median of each, so that a temporary slowdown
+// of the machine affects all of them.
 
 import { out } from '../../../node/adapters/terminal.ts';
 import { quantile } from '../../bench-kit.ts';
 
 export interface Contender {
   readonly name: string;
-  /** One measurement: what is compared, and a few words about how it came about. */
+  /** Takes one measurement. Returns the value to compare and a short description. */
   readonly run: () => Promise<{ readonly figure: number; readonly words: string }>;
 }
 
-/** The median figure of each, in their order. Prints every round. */
+/** Returns the median of each contender, in order. Prints every round. */
 export async function alternate(contenders: readonly Contender[], rounds: number, unit: string): Promise<number[]> {
   const width = Math.max(...contenders.map(({ name }) => name.length));
   const figures: number[][] = contenders.map(() => []);
