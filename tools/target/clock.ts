@@ -1,18 +1,18 @@
-// The target's only clock and timers: monotonic milliseconds since the process started. Live streams alone go by the
-// wall clock, as it was at the start and without its later steps.
+// The target's clock and timers, in monotonic milliseconds since the process started. Only live streams use wall-clock
+// time, which is derived from the start time and ignores later clock adjustments.
 
 export interface Clock {
   nowMs(): number;
-  /** What the wall clock said when `nowMs` was 0. */
+  /** The wall-clock time at which `nowMs` was 0. */
   readonly epochMs: number;
   /**
-   * Runs `action` after `delayMs`, unless the returned function is called; under half a millisecond at once, as a timer
-   * would make 1 of 0.2.
+   * Runs `action` after `delayMs`, and returns a function that cancels it. Delays under 0.5 ms run immediately, because
+   * a timer would take at least 1 ms.
    */
   after(delayMs: number, action: () => void): () => void;
   /** Runs `action` every `periodMs` until the returned function is called; does not keep the process alive. */
   every(periodMs: number, action: () => void): () => void;
-  /** True when `work` was done within `boundMs`. */
+  /** Resolves to true if `work` settles within `limitMs`. */
   within(boundMs: number, work: Promise<unknown>): Promise<boolean>;
 }
 
@@ -45,7 +45,7 @@ export const systemClock: Clock = {
 
 const POLL_MS = 10;
 
-/** Resolves when `isDone` holds, at the latest after `boundMs`. */
+/** Resolves when `isDone` returns true, or after `limitMs`. */
 export async function drain(clock: Clock, boundMs: number, isDone: () => boolean): Promise<void> {
   const done = Promise.withResolvers<void>();
   const stopPolling = clock.every(POLL_MS, () => {

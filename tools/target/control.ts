@@ -1,6 +1,6 @@
-// The routes that are not load: health, the server's own counters, and the settings that make a threshold pass or fail
-// while a run goes on. They bypass the gate, so that they answer however broken the rest was made. Settings can be
-// changed from this machine only: a target listening on all addresses must not be breakable by strangers.
+// The control routes: health, counters, and the settings that change the target's behavior during a run. They bypass
+// the gate, so they respond whatever faults are injected. Settings can be changed only from loopback, so that remote
+// clients cannot break a target that listens on all addresses.
 
 import type { FastifyInstance } from 'fastify';
 import { statsOf, type TargetStats } from './counters.ts';

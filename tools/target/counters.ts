@@ -1,8 +1,8 @@
-// The server's own truth: what arrived, what was answered, what was injected, and the peaks. A load test is checked
-// against it. Everything is a plain number or a table with a bounded set of keys (routes are patterns, never paths; a
-// SIP method that the server does not know is `other`).
+// The target's counters of received requests, responses, injected faults and peaks, against which a load test can be
+// verified. All tables have a bounded set of keys: routes are patterns rather than paths, and unknown SIP methods count
+// as `other`.
 
-/** Things that begin and end: how many now, at most at one time, and ever. */
+/** The current, peak and total number of something that begins and ends. */
 export interface Tally {
   active: number;
   peak: number;
@@ -11,12 +11,13 @@ export interface Tally {
 
 type Table = Record<string, number>;
 
-/** What SIP and H.323 both count, each for itself. */
+/** Counters that SIP and H.323 each keep. */
 export interface CallStats {
   /**
-   * Calls from ringing to their end. `rejected`: final answers to new INVITEs by status, challenges and redirects too;
-   * Setups by a word. `ended`: why answered calls ended: `caller` (it hung up), `meeting`, `participant` (deleted),
-   * `dropped` (sipDropAfterMs), `wrong-pin`, `no-pin`, `full`, `no-ack`, `expired` (session timer), `stopped`, ...
+   * Calls from ringing to their end. `rejected` counts final responses to new INVITEs by status, including challenges
+   * and redirects, and Setups by reason. `ended` counts answered calls by reason: `caller` (it hung up), `meeting`,
+   * `participant` (deleted), `dropped` (sipDropAfterMs), `wrong-pin`, `no-pin`, `full`, `no-ack`, `expired` (session
+   * timer), `stopped` and others.
    */
   calls: Tally & { answered: number; cancelled: number; rejected: Table; ended: Table };
   digits: { event: number };
@@ -29,13 +30,13 @@ export interface SipStats extends CallStats {
   bindings: Tally;
   /** New requests by method. */
   requests: Table;
-  /** Requests seen again and answered as before. */
+  /** Retransmitted requests, which got the previous response again. */
   retransmissions: number;
-  /** Responses to nobody. */
+  /** Responses that match no transaction. */
   strayResponses: number;
-  /** Requests in a dialog that is not there, a forged BYE for one. */
+  /** Requests for an unknown dialog, such as a forged BYE. */
   unknownDialogs: number;
-  /** What was no SIP message, no session description, or too much, by kind. */
+  /** Invalid or oversized SIP messages and session descriptions, by kind. */
   malformed: Table;
   challenges: number;
   wrongCredentials: number;
@@ -47,44 +48,47 @@ export interface SipStats extends CallStats {
 export interface H323Stats extends CallStats {
   /** Digits by RFC 4733 events and by userInputIndication. */
   digits: { event: number; input: number };
-  /** Times that a caller began to present (H.239). */
+  /** Number of times that a caller started presenting (H.239). */
   presentations: number;
-  /** What was malformed, for nobody or too much, by kind. */
+  /** Malformed, unmatched or excess messages, by kind. */
   ignored: Table;
-  /** RAS requests by name, refusals by reason. */
+  /** RAS requests by name, and rejections by reason. */
   gatekeeper: Table;
 }
 
 export interface HlsStats {
-  /** Whole answers: rendition (`all` for master playlists and keys) -> playlist, segment, part, ... -> count. */
+  /** Complete responses by rendition (`all` for master playlists and keys) and by kind, such as playlist, segment or part. */
   served: Record<string, Table>;
-  /** Their bodies, by rendition. */
+  /** Body bytes of those responses, by rendition. */
   bytesOut: Table;
-  /** Refusals by status. */
+  /** Error responses by status. */
   refused: Table;
-  /** Answers that a viewer did not wait for, and those cut short. */
+  /** Responses that the viewer abandoned or the target truncated. */
   aborted: number;
-  /** Requests held until what they ask for is there. */
+  /** Blocking requests that wait for a playlist update or a part. */
   held: Tally;
   injected: { stalled: number; missing: number; late: number; short: number };
 }
 
 export interface WebcastStats {
   viewers: Tally & { slowDropped: number; silentDropped: number; closedForErrors: number };
-  /** Chat, answers and pings of viewers; refused: not understood, or more chat than is passed on. */
+  /** Messages from viewers. `refused` counts invalid messages and chat over the rate limit. */
   in: { chat: number; answers: number; pings: number; refused: number };
-  /** Messages to all, and their deliveries. */
+  /** Broadcast messages. `out` counts their deliveries. */
   broadcasts: number;
   out: number;
 }
 
 export interface WebrtcStats {
-  /** Peer connections. `ended`: why: `left`, `stopped`, `refused`, `no-answer`, `no-socket`, or the cause of a link's failure. */
+  /**
+   * Peer connections. `ended` counts them by reason: `left`, `stopped`, `refused`, `no-answer`, `no-socket`, or the
+   * cause of a link failure.
+   */
   connections: Tally & { secured: number; ended: Table };
-  /** Found by ICE: one for each connection, and one for each restart. */
+  /** Paths selected by ICE: one per connection and one per restart. */
   paths: number;
   rtp: { in: number; out: number; rejected: Table };
-  /** Packets and key frames that were asked for: `in` by clients, `out` by the target. */
+  /** Retransmission and key frame requests: `in` from clients, `out` from the target. */
   nacks: { in: number; out: number };
   keyRequests: { in: number; out: number };
   injected: { rtpLoss: number };
@@ -97,12 +101,12 @@ export interface TargetStats {
   sockets: Tally & { slowDropped: number; silentDropped: number; replaced: number; closedForErrors: number };
   requests: Tally & {
     perSecondPeak: number;
-    /** route -> HTTP status, or hung / reset / aborted where none was sent -> count; sums to total - active. */
+    /** Requests by route and by HTTP status, or `hung`, `reset` or `aborted` if no status was sent. The sum is total - active. */
     byRoute: Record<string, Record<string, number>>;
   };
-  /** Requests for /health, /api/stats and /api/settings: never delayed, never failed, not in `requests`. */
+  /** Requests for /health, /api/stats and /api/settings. They are never delayed or failed, and are not counted in `requests`. */
   controlRequests: number;
-  /** `in`: messages of clients; `out`: their deliveries to sockets; presence and replies are counted apart. */
+  /** `in` counts client messages and `out` their deliveries to sockets. Presence messages and replies are counted separately. */
   messages: {
     in: number;
     out: number;
@@ -119,12 +123,12 @@ export interface TargetStats {
   hls: HlsStats;
   webcasts: WebcastStats;
   webrtc: WebrtcStats;
-  /** Turned away by a limit that is not a setting. */
+  /** Rejections due to a fixed limit rather than a setting. */
   refused: { connections: number; requests: number };
 }
 
 export interface Counters extends Omit<TargetStats, 'uptimeMs'> {
-  /** The second that perSecondPeak is counting, and how many it has seen. */
+  /** The current second and its request count, for perSecondPeak. */
   second: { index: number; requests: number };
 }
 
@@ -205,7 +209,7 @@ export function end(tally: Tally, count = 1): void {
   tally.active -= count;
 }
 
-/** More of `key`; keys come from a bounded set. */
+/** Increments the count of `key`, which must come from a bounded set. */
 export function tick(table: Table, key: string | number, count = 1): void {
   table[key] = (table[key] ?? 0) + count;
 }

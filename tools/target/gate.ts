@@ -1,7 +1,6 @@
-// What happens to each arriving request, decided at once and as arithmetic: is there capacity, how long does it take,
-// and does it meet an injected fault. Capacity is one virtual server with a bounded queue (the leaky bucket of ITU-T
-// I.371, GCRA): near the limit latency grows, above it requests are turned away, as with a real server. Carrying the
-// decision out is traffic.ts's part.
+// Decides the outcome of each arriving request: whether there is capacity, how long it takes, and whether a fault is
+// injected. Capacity is modeled as one virtual server with a bounded queue (the GCRA leaky bucket of ITU-T I.371), so
+// latency grows near the limit and requests are rejected above it. traffic.ts carries out the decision.
 
 import { drawAt, STREAMS } from './chance.ts';
 import type { Settings } from './options.ts';
@@ -10,15 +9,15 @@ export type Fault = 'error' | 'hang' | 'reset' | 'garbage';
 
 export interface Decision {
   fate: 'serve' | 'over_capacity' | 'store_gone' | Fault;
-  /** From arrival to the answer: queueing plus service time. */
+  /** Time from arrival to the response: queuing plus service time. */
   delayMs: number;
   retryAfterSeconds: number;
 }
 
 export interface Gate {
-  /** Requests seen so far; the index of the next request's draws. */
+  /** Number of requests so far, which is the index of the next request's random draws. */
   arrivals: number;
-  /** When the virtual server has served all that it accepted. */
+  /** Time at which the virtual server will have served all accepted requests. */
   freeAtMs: number;
 }
 
@@ -26,7 +25,10 @@ export function createGate(): Gate {
   return { arrivals: 0, freeAtMs: 0 };
 }
 
-/** The fate that chance gives request number `index`; one draw, so the rates add up and never overlap. */
+/**
+ * Returns the fault injected into request number `index`, if any. A single draw makes the faults mutually exclusive, so
+ * their rates add up.
+ */
 export function faultAt(seed: number, index: number, settings: Settings): Fault | undefined {
   const draw = drawAt(seed, STREAMS.fate, index);
   let edge = settings.errorRate;
@@ -39,7 +41,7 @@ export function faultAt(seed: number, index: number, settings: Settings): Fault 
   return draw < edge ? 'garbage' : undefined;
 }
 
-/** Decides the next request, and books its share of the capacity. */
+/** Decides the next request and reserves capacity for it. */
 export function admit(gate: Gate, settings: Settings, seed: number, nowMs: number): Decision {
   const index = gate.arrivals;
   gate.arrivals += 1;

@@ -1,5 +1,4 @@
-// `quilt-swarm target` from the sources: what starts the service as a process in a checkout, without the launcher and
-// its choice of a runtime between them.
+// Runs `quilt-swarm target` directly from the sources, without the launcher and its runtime selection.
 
 import { flushed } from '../../node/adapters/terminal.ts';
 import { run } from '../../node/commands/target.ts';

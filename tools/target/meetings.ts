@@ -1,6 +1,6 @@
-// Meetings and their participants as plain state, without I/O: who exists, who may enter, and the limits. Sockets are
-// rooms.ts's part, status codes api.ts's. Ids count up, passcodes and tokens come from the seed, so a run can be
-// repeated; tokens are unguessable to nobody, which is right for a test target and for nothing else.
+// The state of meetings and participants, with admission rules and limits. rooms.ts handles the sockets and api.ts the
+// status codes. IDs are sequential, and passcodes and tokens derive from the seed, so runs are repeatable. Tokens are
+// therefore predictable, which is acceptable only in a test target.
 
 import { bitsAt, STREAMS } from './chance.ts';
 import type { TargetOptions } from './options.ts';
@@ -28,14 +28,14 @@ export interface Meetings {
 export type Refusal = 'unknown_meeting' | 'unknown_participant' | 'wrong_passcode' | 'too_many_meetings' | 'too_many_participants';
 export type Result<Value> = { ok: true; value: Value } | { ok: false; refusal: Refusal };
 
-/** Nine digits, as people know meeting ids; also keeps them from being mistaken for counts. */
+/** Nine digits, like common meeting IDs, so that they are not mistaken for counts. */
 const FIRST_MEETING_ID = 100_000_000;
 
 export function createMeetings(): Meetings {
   return { byId: new Map(), participantsTotal: 0, meetingsCreated: 0, participantsCreated: 0 };
 }
 
-/** Six digits without a leading zero: it survives a trip through an unquoted JSON number. */
+/** Six digits without a leading zero, so that the passcode survives as an unquoted JSON number. */
 function passcodeAt(seed: number, index: number): string {
   return String(100_000 + (bitsAt(seed, STREAMS.passcode, index) % 900_000));
 }
@@ -105,14 +105,14 @@ export function removeParticipant(state: Meetings, meetingId: string, participan
   return { ok: true, value: participant };
 }
 
-/** The participant a token admits to this meeting, if any; the token starts with the participant's id. */
+/** Returns the participant that a token admits to this meeting, if any. The token starts with the participant's ID. */
 export function participantOfToken(meeting: Meeting, token: string | null): Participant | undefined {
   if (token === null) return undefined;
   const participant = meeting.participants.get(token.slice(0, Math.max(0, token.indexOf('.'))));
   return participant?.token === token ? participant : undefined;
 }
 
-/** A login token carries its user, so that logins need no memory on the server, however many there are. */
+/** A login token encodes its user, so the server stores nothing per login. */
 export function loginTokenOf(seed: number, user: string): string {
   const encoded = Buffer.from(user, 'utf8').toString('base64url');
   let index = 0;

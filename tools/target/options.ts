@@ -1,6 +1,6 @@
-// Everything that shapes the target, in one table: its flag, its bounds or choices, its default, and what it is for.
-// The command line, the library entry and PATCH /api/settings all validate against it, and all report every error at
-// once. "Settings" are the part that may change while the target runs; the rest is fixed at the start.
+// The table of all target options, with flag, limits or choices, default and description. The command line, the library
+// entry point and PATCH /api/settings validate against it and report all errors together. "Settings" are the options
+// that may change while the target runs.
 
 interface FieldBase {
   key: string;
@@ -120,7 +120,7 @@ export const DEFAULT_OPTIONS = Object.freeze(
   Object.fromEntries(FIELDS.map((field) => [field.key, field.initial])),
 ) as Readonly<TargetOptions>;
 
-/** Shares that are drawn together: each adds up to at most 1. */
+/** Rates that share one random draw. Each set must sum to at most 1. */
 const SHARES: readonly (readonly Extract<SettingKey, `${string}Rate`>[])[] = [
   ['errorRate', 'hangRate', 'resetRate', 'garbageRate'],
   ['sipRejectRate', 'sipSilentRate'],
@@ -141,7 +141,7 @@ function errorOf(field: AnyField, value: unknown): string | undefined {
   }
   if ('charactersMax' in field) {
     const isText = typeof value === 'string' && value !== '' && value.length <= field.charactersMax;
-    return isText ? undefined : `${field.key}: expected a text of 1 to ${field.charactersMax} characters`;
+    return isText ? undefined : `${field.key}: expected a string of 1 to ${field.charactersMax} characters`;
   }
   if (value === null && field.initial === null) return undefined;
   if (typeof value !== 'number' || !Number.isFinite(value)) return `${field.key}: expected a number`;
@@ -154,7 +154,7 @@ function check(current: object, patch: object, keys: readonly string[]): string[
   const errors: string[] = [];
   for (const [key, value] of Object.entries(patch)) {
     const field = FIELDS.find((candidate) => candidate.key === key);
-    if (!keys.includes(key)) errors.push(`${key}: unknown; known are ${keys.join(', ')}`);
+    if (!keys.includes(key)) errors.push(`${key}: unknown option; expected one of ${keys.join(', ')}`);
     else if (field !== undefined) errors.push(...[errorOf(field, value)].filter((error) => error !== undefined));
   }
   const merged = { ...current, ...patch } as Settings;
@@ -165,7 +165,7 @@ function check(current: object, patch: object, keys: readonly string[]): string[
   return errors;
 }
 
-/** Options over the defaults, or every error in them. */
+/** Merges options with the defaults, or returns all errors. */
 export function checkOptions(options: Partial<TargetOptions>): Checked<TargetOptions> {
   const known = FIELDS.map((field) => field.key);
   const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
@@ -173,7 +173,7 @@ export function checkOptions(options: Partial<TargetOptions>): Checked<TargetOpt
   return errors.length > 0 ? { ok: false, errors } : { ok: true, value: { ...DEFAULT_OPTIONS, ...given } };
 }
 
-/** Settings with a patch applied, or every error in the patch; nothing is applied in part. */
+/** Applies a patch to the settings atomically, or returns all errors. */
 export function checkSettings(current: Settings, patch: unknown): Checked<Settings> {
   if (typeof patch !== 'object' || patch === null || Array.isArray(patch)) return { ok: false, errors: ['expected a JSON object'] };
   const errors = check(current, patch, SETTING_KEYS);

@@ -1,5 +1,5 @@
-// The words of the signalling room, without sockets: one text frame in, one decided message out. Hostile bytes end as
-// an `invalid` value with the reason that the client is told. The table of messages is in README.md.
+// The message format of signaling rooms. Malformed input is parsed to an `invalid` message with a reason for the
+// client. README.md lists the messages.
 
 export type ClientMessage =
   | { type: 'message'; id: string | number; sentAt?: number; body: unknown }
@@ -15,7 +15,7 @@ export type ServerMessage =
   | { type: 'error'; reason: string }
   | { type: 'ended' };
 
-/** RFC 6455 section 7.4: 1000 and up are the standard's, 4000 and up are the application's. */
+/** Codes from 1000 are defined by RFC 6455, section 7.4; codes from 4000 are application-specific. */
 export const CLOSE_CODES = { ended: 1000, goingAway: 1001, tooManyErrors: 1008, replaced: 4001 } as const;
 
 const KNOWN_TYPES = 'message, ping, mute, unmute';
@@ -53,6 +53,6 @@ export function parseClientMessage(raw: Buffer, isBinary: boolean, messageBytesM
       if (sentAt !== undefined && typeof sentAt !== 'number') return invalid('message: sentAt must be a number');
       return { type, id, sentAt, body: body ?? null };
     default:
-      return invalid(`unknown type; known are ${KNOWN_TYPES}`);
+      return invalid(`unknown type; expected one of ${KNOWN_TYPES}`);
   }
 }

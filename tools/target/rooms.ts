@@ -1,7 +1,6 @@
-// Signalling rooms: which sockets are in which meeting, fan-out, presence, and the bounds that keep one bad client from
-// hurting the rest. A broadcast is encoded once and sent to all. A socket that reads too slowly (bufferedBytesMax),
-// stays silent over two heartbeats, or sends ten refused messages is dropped and counted. Who may enter is upgrade.ts's
-// part.
+// Signaling rooms: membership, fan-out, presence and per-client limits. A broadcast is encoded once for all sockets. A
+// socket is dropped and counted if it reads too slowly (bufferedBytesMax), is silent for two heartbeats, or sends ten
+// invalid messages. upgrade.ts handles admission.
 
 import { WebSocket } from 'ws';
 import { drawAt, STREAMS } from './chance.ts';
@@ -19,7 +18,7 @@ interface Member {
 
 export type Rooms = Map<string, Map<string, Member>>;
 
-/** More would let one broken client keep the server busy with refusals. */
+/** Prevents a broken client from keeping the server busy with error replies. */
 const REFUSED_MESSAGES_MAX = 10;
 
 export function createRooms(): Rooms {
@@ -30,7 +29,7 @@ function encode(message: ServerMessage): Buffer {
   return Buffer.from(JSON.stringify(message), 'utf8');
 }
 
-/** True when the bytes were handed to the socket. */
+/** Returns true if the bytes were passed to the socket. */
 function send(service: Service, member: Member, bytes: Buffer): boolean {
   if (member.socket.readyState !== WebSocket.OPEN) return false;
   if (member.socket.bufferedAmount > service.options.bufferedBytesMax) {
@@ -103,7 +102,7 @@ function receive(service: Service, member: Member, raw: Buffer, isBinary: boolea
   }
 }
 
-/** Takes the member out if the room still means this socket; a replaced one leaves silently. */
+/** Removes the member unless a newer socket has replaced it. */
 function forget(service: Service, member: Member): void {
   const room = service.rooms.get(member.meetingId);
   if (room?.get(member.participantId) !== member) return;
@@ -112,10 +111,7 @@ function forget(service: Service, member: Member): void {
   announce(service, member.meetingId, 'left', member.participantId);
 }
 
-/**
- * Puts an accepted socket into its room. A second socket of one participant replaces the first: that is how clients
- * reconnect.
- */
+/** Adds an accepted socket to its room. A participant's second socket replaces the first, which is how clients reconnect. */
 export function joinRoom(service: Service, meetingId: string, participantId: string, socket: WebSocket): void {
   const member: Member = { participantId, meetingId, socket, refusedMessages: 0, heardSinceHeartbeat: true };
   const room = service.rooms.get(meetingId) ?? new Map<string, Member>();
@@ -127,7 +123,7 @@ export function joinRoom(service: Service, meetingId: string, participantId: str
   socket.on('pong', () => {
     member.heardSinceHeartbeat = true;
   });
-  // ws reports protocol errors and resets here and then closes; `close` does the accounting.
+  // ws emits protocol errors and resets here and then closes. The `close` handler updates the counters.
   socket.on('error', () => {});
   socket.on('close', () => {
     end(service.counters.sockets);
@@ -158,7 +154,7 @@ export function endRoom(service: Service, meetingId: string): void {
   }
 }
 
-/** Called once a heartbeat: drops whoever did not answer the last ping, and pings the rest. */
+/** Called on every heartbeat: drops sockets that did not respond to the last ping, and pings the others. */
 export function sweepRooms(service: Service): void {
   for (const member of service.rooms.values().flatMap((room) => room.values())) {
     if (!member.heardSinceHeartbeat) {

@@ -1,5 +1,5 @@
-// Everything the running target holds, and the two acts that touch meetings, rooms, calls and counters together.
-// Handlers get a Service and nothing else, so a test can build one without listening.
+// The state of the running target, and the two operations that affect meetings, rooms, calls and counters together.
+// Handlers depend only on this object, so tests can build one without listening.
 
 import { bracketed } from '../../node/wire/sip/text.ts';
 import type { Caller } from './calls/seat.ts';
@@ -21,17 +21,17 @@ export interface Service {
   readonly rooms: Rooms;
   readonly startedAtMs: number;
   settings: Settings;
-  /** It depends on a store, and has no session there. */
+  /** True if the target depends on a store and has no connection to it. */
   isStoreGone: boolean;
-  /** By SIP and H.323, from ringing on. */
+  /** SIP and H.323 callers, from ringing on. */
   readonly callers: { readonly byMeeting: WeakMap<Meeting, Set<Caller>>; readonly byParticipant: Map<string, Caller> };
-  /** Null while there is no such server. */
+  /** Null for a server that is not running. */
   readonly ports: Record<'sip' | 'h323' | 'gatekeeper', number | null>;
-  /** Null while nobody listens. */
+  /** Null until the target is listening. */
   webcasts: Webcasts | null;
-  /** Null until a request needs it: see `webrtcOf`. */
+  /** Null until a request needs it; see `webrtcOf`. */
   webrtc: Promise<Webrtc | null> | null;
-  /** A number for one more viewer of webcasts and streams. */
+  /** Returns the next viewer number for webcasts and streams. */
   nextViewer(): number;
 }
 
@@ -58,12 +58,12 @@ export function createService(options: TargetOptions, clock: Clock): Service {
   };
 }
 
-/** What callers of a meeting dial; `host` as the asker reached the target. */
+/** Returns the URI that callers dial for a meeting. `host` is the name that the client used. */
 export function meetingUri({ ports }: Service, scheme: 'sip' | 'h323', meetingId: string, host: string): string | undefined {
   return ports[scheme] === null ? undefined : `${scheme}:${meetingId}@${bracketed(host)}:${ports[scheme]}`;
 }
 
-/** Ends the meeting for everyone: participants are gone, sockets hear `ended` and are closed, calls are ended. */
+/** Ends a meeting: removes its participants, sends `ended` to its sockets and closes them, and hangs up its calls. */
 export function endMeeting(service: Service, meetingId: string): Result<null> {
   const deleted = deleteMeeting(service.meetings, meetingId);
   if (!deleted.ok) return deleted;
@@ -74,7 +74,7 @@ export function endMeeting(service: Service, meetingId: string): Result<null> {
   return { ok: true, value: null };
 }
 
-/** Takes one participant out; its socket, if any, is closed and the room hears `left`; its call, if any, is ended. */
+/** Removes a participant, closes its socket, sends `left` to the room and hangs up its call. */
 export function dismissParticipant(service: Service, meetingId: string, participantId: string): Result<null> {
   const removed = removeParticipant(service.meetings, meetingId, participantId);
   if (!removed.ok) return removed;

@@ -1,5 +1,5 @@
-// One H.323 call at the bridge, from ringing to its end: its seat in a meeting, its streams, and what the stack's events
-// mean for them. A Setup does not say which media will follow, so every call gets ports for all three kinds.
+// One H.323 call at the bridge, from ringing to its end: its seat in a meeting, its streams, and its handling of stack
+// events. A Setup does not announce which media will follow, so every call gets ports for all three kinds.
 
 import type { CallEvent, IncomingCall, Refusal } from '../../../node/h323/types.ts';
 import type { Media } from '../calls/media.ts';
@@ -16,9 +16,9 @@ export interface Bridge {
   readonly media: Media;
   readonly floors: Floors;
   readonly calls: Set<Call>;
-  /** Setups that faults were drawn for. */
+  /** Number of Setups so far, which is the index of the next fault draw. */
   arrivals: number;
-  /** Nothing new is begun. */
+  /** When true, new calls are rejected. */
   isStopping: boolean;
 }
 
@@ -31,7 +31,7 @@ export class Call implements Caller, StreamOwner {
   readonly #seat: Seat;
   readonly #streams: MediaStream[] = [];
   #state: 'ringing' | 'answered' | 'joined' | 'ended' = 'ringing';
-  /** H.245 has opened what it could. */
+  /** Whether H.245 has finished opening channels. */
   #isOpened = false;
   #role: 'outside' | 'viewer' | 'presenter' = 'outside';
   #cancelAnswer: (() => void) | undefined;
@@ -45,7 +45,7 @@ export class Call implements Caller, StreamOwner {
     this.#seat = new Seat(bridge.service, meeting, incoming.from[0]?.text ?? incoming.id, this);
   }
 
-  /** Answers when it has ports and the set time has passed. */
+  /** Allocates ports, rings, and answers after the configured delay. */
   async ring(): Promise<void> {
     const { service, media, calls } = this.#bridge;
     calls.add(this);
@@ -112,7 +112,7 @@ export class Call implements Caller, StreamOwner {
     this.#takePart();
   }
 
-  /** Brings the meeting up to date with the channels of a participant. */
+  /** Updates the meeting's media and floor from the participant's channels. */
   #takePart(): void {
     if (this.#state !== 'joined') return;
     const { media, floors } = this.#bridge;

@@ -1,5 +1,5 @@
-// Between H.245 and the media hub: what the bridge can do, and what the logical channels of a call mean for its streams.
-// The bridge decodes nothing, so it takes every codec that the stack can name.
+// Maps between H.245 and the media hub: the bridge's capabilities, and the stream parameters that follow from a call's
+// logical channels. The bridge decodes nothing, so it accepts every codec that the stack supports.
 
 import type { Channel, ChannelKind, LocalMedia, LocalStream } from '../../../node/h323/control/types.ts';
 import type { MediaStream, StreamFormat, StreamPlan } from '../calls/media-stream.ts';
@@ -9,7 +9,7 @@ export const KINDS: readonly ChannelKind[] = ['audio', 'video', 'content'];
 const SOUND = { codecs: ['PCMU', 'PCMA', 'G722', 'G7221', 'opus'], bitsPerSecond: 64_000, ptimeMs: 20 };
 const PICTURE = { codecs: ['H264', 'H263'], bitsPerSecond: 4_000_000 };
 
-/** `host`: ours, as the caller reached it. */
+/** `host` is the local address that the caller reached. */
 export function localMediaOf(streams: readonly MediaStream[], host: string): LocalMedia {
   const local = (kind: ChannelKind): LocalStream | null => {
     const pair = streams.find(({ plan }) => plan.kind === kind)?.pair;
@@ -31,7 +31,7 @@ function formatsOf(channel: Channel | undefined): Map<number, StreamFormat> {
   return formats;
 }
 
-/** A stream whose channels are closed keeps the address that it had `before`, so that its port stays its own. */
+/** A stream whose channels are closed keeps its previous address, `before`, so that it keeps its port. */
 export function planOf(kind: ChannelKind, channels: readonly Channel[], before: StreamPlan['remote']): StreamPlan {
   const sent = channels.find((channel) => channel.kind === kind && channel.direction === 'send');
   const received = channels.find((channel) => channel.kind === kind && channel.direction === 'receive');

@@ -1,6 +1,6 @@
-// Who presents in each meeting (H.239): the one who began last. While somebody does, the bridge holds the token towards
-// every other H.323 participant and has a content channel open to it, which is also what unseats the presenter before.
-// The packets are the media hub's part.
+// H.239 floor control: the participant that started presenting last is the presenter. While there is one, the bridge
+// holds the token toward every other H.323 participant and opens a content channel to it, which also displaces the
+// previous presenter. The media hub forwards the packets.
 
 import type { H323Call } from '../../../node/h323/types.ts';
 import type { Meeting } from '../meetings.ts';
@@ -25,7 +25,7 @@ export class Floors {
   take(meeting: Meeting, member: Member): void {
     const floor = this.#floors.get(meeting);
     if (floor === undefined) return;
-    // After another presenter all but that one are watching already.
+    // When the presenter changes, only the previous presenter is not yet a viewer.
     const viewers = floor.presenter === null ? floor.members : [floor.presenter];
     floor.presenter = member;
     for (const viewer of viewers) if (viewer !== member) viewer.setContent(true);

@@ -1,5 +1,5 @@
-// The H.323 side of the target, put together and taken down: the generator's stack as one MCU, and the gatekeeper where
-// it is asked for. Here is decided which Setups ring, and in which meeting; from there on it is call.ts.
+// Starts and stops the target's H.323 side: the load generator's stack acting as an MCU, and optionally the gatekeeper.
+// It decides which Setups are accepted and into which meeting; call.ts handles the rest.
 
 import { createH323Stack } from '../../../node/h323/stack.ts';
 import type { Alias, H323StackInit, IncomingCall, Refusal } from '../../../node/h323/types.ts';
@@ -20,7 +20,7 @@ import type { Gatekeeper } from './gatekeeper/types.ts';
 
 type Surroundings = Pick<H323StackInit, 'clock' | 'wallMs' | 'network' | 'host'>;
 
-/** Room systems dial `ID`, `ID@HOST` or `h323:ID@HOST`; who dials the bare address comes into the open meeting. */
+/** Room systems dial `ID`, `ID@HOST` or `h323:ID@HOST`. A call to the bare address joins the open meeting. */
 function meetingOf(service: Service, aliases: readonly Alias[]): Meeting | undefined {
   const ids = aliases.length === 0 ? [OPEN_MEETING] : aliases.map(({ text }) => text.replace(/^h323:|@.*/gi, ''));
   return ids.map((id) => dialledMeeting(service, id)).find((meeting) => meeting !== undefined);
@@ -62,7 +62,7 @@ function openGatekeeper(service: Service, surroundings: Surroundings, port: numb
   });
 }
 
-/** Rejects with the system's error when a port cannot be had. */
+/** Starts the H.323 server. Rejects with the system error if a port is unavailable. */
 export async function startH323({ service, network, media, host }: CallComponents): Promise<CallServer> {
   const { clock, options, counters, ports } = service;
   const timers = createTimers({

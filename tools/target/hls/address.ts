@@ -1,6 +1,6 @@
-// Which stream and which of its files a path means. A stream's first word is how it goes on (live, event, vod), the
-// others are what is special about it, in any order: /live-cmaf-ll/master.m3u8. So every form is there at the same time
-// and needs no setting.
+// Parses a path into a stream and one of its files. The stream name starts with its kind (live, event or vod), followed
+// by features in any order, as in /live-cmaf-ll/master.m3u8. All variants are therefore available at the same time,
+// without configuration.
 
 import { type Container, RENDITIONS, type Rendition } from './renditions.ts';
 
@@ -11,7 +11,7 @@ export const FEATURES = ['cmaf', 'll', 'aes', 'cuts', 'ranges', 'token', 'cookie
 export type Feature = (typeof FEATURES)[number];
 
 export interface Stream {
-  /** One name for all orders of the same words. */
+  /** The canonical name, independent of the order of the features. */
   readonly name: string;
   readonly kind: StreamKind;
   readonly has: ReadonlySet<Feature>;
@@ -26,10 +26,13 @@ export type Wanted =
   | { readonly kind: 'part'; readonly rendition: Rendition; readonly number: number; readonly part: number }
   | { readonly kind: 'file'; readonly rendition: Rendition; readonly group: number };
 
-/** Keys, cuts and long files change after as many segments. */
+/** Number of segments between key rotations, discontinuities and byte-range files. */
 export const GROUP_SEGMENTS = 10;
 
-/** Parts of what is encrypted as a whole, or listed by its bytes, would be another protocol; a recording has no edge. */
+/**
+ * Features that cannot be combined with partial segments, because they encrypt or address whole segments. VOD has no
+ * live edge and is excluded too.
+ */
 const NOT_WITH_PARTS: readonly Feature[] = ['aes', 'ranges'];
 
 function streamOf(name: string): Stream | undefined {
@@ -58,7 +61,7 @@ function wantedOf(stream: Stream, file: string): Wanted | undefined {
   return stream.has.has('ll') ? { kind: 'part', rendition, number: Number(number), part: Number(part) } : undefined;
 }
 
-/** What a path below a stream asks for; undefined when there is no such thing. */
+/** Returns the stream and resource that a path refers to, or undefined if there is none. */
 export function findWanted(path: string): { readonly stream: Stream; readonly wanted: Wanted } | undefined {
   const slash = path.indexOf('/', 1);
   const stream = streamOf(path.slice(1, slash));
@@ -66,5 +69,5 @@ export function findWanted(path: string): { readonly stream: Stream; readonly wa
   return stream === undefined || wanted === undefined ? undefined : { stream, wanted };
 }
 
-/** Told from the first letters: most requests of the target are none of this. */
+/** A quick prefix check, because most requests to the target are not for streams. */
 export const isStreamPath = (url: string): boolean => /^\/(live|event|vod)[-/]/.test(url);

@@ -1,14 +1,14 @@
-// Segments as fragmented MP4 (CMAF: one track a file, ISO/IEC 14496-12 and -15): each part is a fragment of its own, and
-// a free box after it fills up to the bitrate. Time goes on from segment to segment, as it follows from their number.
+// Builds fragmented MP4 segments (CMAF with one track per file, ISO/IEC 14496-12 and -15). Each part is one fragment,
+// padded to the bitrate with a free box. Timestamps follow from the segment number.
 
 import { CONSTRAINTS, keyFrame, LEVEL, type Picture, PROFILE, parameterSets, repeatFrame } from './picture.ts';
 import { bytesUntil, type Cut, partsOf, type Rendition, SILENCE, soundFrameAt } from './renditions.ts';
 
-/** Ticks a second and ticks a frame, of the picture and of the sound. */
+/** Timescale (ticks per second) and frame duration (ticks) of video and audio. */
 const PICTURE = { scale: 90_000, frame: 3_600 };
 const SOUND = { scale: 48_000, frame: 1_024 };
 
-/** Begins anywhere; needs others. ISO/IEC 14496-12, section 8.8.3. */
+/** Sample flags of sync samples and of dependent samples (ISO/IEC 14496-12, section 8.8.3). */
 const KEY_FLAGS = 0x02000000;
 const REPEAT_FLAGS = 0x01010000;
 
@@ -22,7 +22,7 @@ function box(type: string, ...contents: readonly Content[]): Buffer {
   return Buffer.concat([header, ...parts]);
 }
 
-/** Numbers of four bytes each. */
+/** Encodes 32-bit big-endian integers. */
 function words(...values: readonly number[]): Buffer {
   const bytes = Buffer.alloc(4 * values.length);
   for (const [index, value] of values.entries()) bytes.writeUInt32BE(value, 4 * index);
@@ -31,10 +31,10 @@ function words(...values: readonly number[]): Buffer {
 
 const halves = (...values: readonly number[]): number[] => values.flatMap((value) => [value >> 8, value & 0xff]);
 const zeros = (count: number): Buffer => Buffer.alloc(count);
-/** Nothing turned, nothing stretched. */
+/** The identity matrix. */
 const MATRIX = words(0x10000, 0, 0, 0, 0x10000, 0, 0, 0, 0x40000000);
 
-/** How to decode the picture: section 5.3.3 of ISO/IEC 14496-15. */
+/** Builds the AVC sample entry (ISO/IEC 14496-15, section 5.3.3). */
 function pictureEntry(picture: Picture): Buffer {
   const [sequence, parameters] = parameterSets(picture);
   const sets = [
@@ -62,7 +62,7 @@ function soundEntry(): Buffer {
   return box('mp4a', zeros(6), halves(1), zeros(8), halves(2, 16, 0, 0), words(SOUND.scale * 65_536), box('esds', words(0), descriptor));
 }
 
-/** What a player reads once, before any segment. */
+/** Builds the initialization segment. */
 export function initSegment({ picture }: Rendition): Buffer {
   const { scale } = picture === null ? SOUND : PICTURE;
   const [handler, media, entry] =
@@ -88,7 +88,7 @@ interface Track {
   readonly otherFlags: number;
 }
 
-/** Movie fragment and its data; the samples follow the header at once. */
+/** Builds a movie fragment followed by its media data. */
 function fragment(sequence: number, { startTicks, frameTicks, samples, otherFlags }: Track): Buffer {
   const defaults = box('tfhd', words(0x020028, 1, frameTicks, otherFlags));
   const time = box('tfdt', words(0x01000000, Math.floor(startTicks / 2 ** 32), startTicks % 2 ** 32));
@@ -114,7 +114,7 @@ function trackOf({ picture }: Rendition, first: number, end: number, parity: num
   return { startTicks: first * PICTURE.frame, frameTicks: PICTURE.frame, samples, otherFlags: REPEAT_FLAGS };
 }
 
-/** Segment `number` of a stream whose time begins with segment 0; parts end where `bytesUntil` says. */
+/** Builds segment `number` of a stream that starts at segment 0. Parts end at the offsets given by `bytesUntil`. */
 export function fragmentSegment(rendition: Rendition, cut: Cut, number: number): Buffer {
   const bytes = Buffer.alloc(bytesUntil(rendition, cut.segmentFrames));
   const parts = partsOf(cut);

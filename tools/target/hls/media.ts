@@ -1,6 +1,5 @@
-// The bytes of segments, made when first asked for and kept while they are wanted: a viewer costs a look into a table,
-// whatever the number of viewers. What a segment holds is up to transport.ts and fragments.ts; encryption is RFC 8216,
-// section 4.3.2.4.
+// Generates segments on first request and caches them, so that serving a viewer is a table lookup. transport.ts and
+// fragments.ts build the contents. Encryption follows RFC 8216, section 4.3.2.4.
 
 import { createCipheriv } from 'node:crypto';
 import { bitsAt, STREAMS } from '../chance.ts';
@@ -14,7 +13,7 @@ export interface Kept {
   readonly madeAtMs: number;
 }
 
-/** Some minutes of all renditions. A recording longer than this is made again as it is read. */
+/** Enough for several minutes of all renditions. Longer recordings are regenerated as they are read. */
 const KEPT_BYTES_MAX = 128 * 1_048_576;
 
 export function keyOf(seed: number, group: number): Buffer {
@@ -60,7 +59,7 @@ export class MediaStore {
   }
 
   segment({ container, has }: Stream, rendition: Rendition, number: number, nowMs: number): Kept {
-    // After a cut time begins anew, and with it the same segments.
+    // Timestamps restart after a discontinuity, so the same segments repeat.
     const inTime = has.has('cuts') ? number % GROUP_SEGMENTS : number;
     const make = container === 'ts' ? transportSegment : fragmentSegment;
     const name = `${container} ${rendition.name} ${inTime}`;
@@ -77,7 +76,7 @@ export class MediaStore {
     return this.#keep(`${stream.name} ${rendition.name} ${number}.${part}`, nowMs, slice);
   }
 
-  /** Segments of a group in one file, as far as it goes today. */
+  /** Returns the first `count` segments of a group as one file. */
   file(stream: Stream, rendition: Rendition, group: number, count: number, nowMs: number): Kept {
     const segments = (): Buffer[] =>
       Array.from({ length: count }, (_, index) => this.segment(stream, rendition, group * GROUP_SEGMENTS + index, nowMs).bytes);

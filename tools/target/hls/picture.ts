@@ -1,11 +1,10 @@
-// H.264 written by hand: a picture of one colour as constrained baseline, a few bytes for each frame that repeats it. So
-// the target needs no encoder, and a player shows by its colour which rendition it plays. The first macroblock of a key
-// frame brings the colour as it is, all others are predicted from their neighbours; the frames between skip everything.
-// ITU-T H.264, sections 7.3 and 9.1.
+// Writes constrained baseline H.264 for a single-color frame, so the target needs no encoder and the color shows which
+// rendition is playing. The first macroblock of a key frame is raw PCM and all others are predicted from their
+// neighbors; the frames in between skip all macroblocks. See ITU-T H.264, sections 7.3 and 9.1.
 
 import { BitWriter } from '../../../node/wire/pictures/bits.ts';
 
-/** Luma and the two chroma parts, 8 bits each. */
+/** Luma and the two chroma components, 8 bits each. */
 export type Colour = readonly [luma: number, blue: number, red: number];
 
 export interface Picture {
@@ -14,19 +13,19 @@ export interface Picture {
   readonly colour: Colour;
 }
 
-/** H.264 sizes everything in these, 16 by 16 pixels. */
+/** Macroblock size in pixels. */
 const MACROBLOCK = 16;
 
-/** level_idc: 3.1 carries 1280 x 720 at 25 frames a second. */
+/** level_idc 3.1, which supports 1280 x 720 at 25 frames per second. */
 export const LEVEL = 31;
 export const PROFILE = 66;
-/** constraint_set0 and 1: constrained baseline, which every decoder has. */
+/** constraint_set0 and 1: constrained baseline, which every decoder supports. */
 export const CONSTRAINTS = 0xc0;
 
 const columnsOf = ({ width }: Picture): number => Math.ceil(width / MACROBLOCK);
 const rowsOf = ({ height }: Picture): number => Math.ceil(height / MACROBLOCK);
 
-/** SPS and PPS. Frames are numbered with 8 bits, shown in the order they come, and refer to the one before. */
+/** Returns the SPS and PPS: 8-bit frame numbers, output in decoding order, and one reference frame. */
 export function parameterSets(picture: Picture): readonly [sequence: Buffer, picture: Buffer] {
   const cropRight = (columnsOf(picture) * MACROBLOCK - picture.width) / 2;
   const cropBottom = (rowsOf(picture) * MACROBLOCK - picture.height) / 2;
@@ -44,9 +43,9 @@ export function parameterSets(picture: Picture): readonly [sequence: Buffer, pic
   return [sequence.unit(0x67), parameters.unit(0x68)];
 }
 
-/** `parity` 0 or 1 must differ from the key frame's before: that is how a decoder tells them apart. */
+/** Returns an IDR frame. `parity` (0 or 1) must differ from that of the previous key frame, so that a decoder can distinguish them. */
 export function keyFrame(picture: Picture, parity: number): Buffer {
-  // Slice of intra macroblocks; both values of idr_pic_id take three bits, so all key frames have one length.
+  // An intra slice. Both values of idr_pic_id take three bits, so all key frames have the same length.
   const writer = new BitWriter()
     .golomb(0, 7, 0)
     .bits(0, 8)
@@ -65,8 +64,8 @@ export function keyFrame(picture: Picture, parity: number): Buffer {
   const columns = columnsOf(picture);
   const count = columns * rowsOf(picture);
   for (let index = 1; index < count; index += 1) {
-    // Intra 16x16 from the mean of the neighbours, nothing added. "No coefficients" has a longer word beside a
-    // macroblock that came as it is (table 9-5, nC of 8 and more).
+    // Intra 16x16 with DC prediction and no residual. "No coefficients" has a longer code next to a PCM macroblock
+    // (table 9-5, nC of 8 or more).
     writer.bits(0b0010011, 7);
     if (index === 1 || index === columns) writer.bits(0b000011, 6);
     else writer.bits(1, 1);
@@ -74,7 +73,7 @@ export function keyFrame(picture: Picture, parity: number): Buffer {
   return writer.unit(0x65);
 }
 
-/** The frame `index` after a key frame: the same picture once more. */
+/** Returns frame `index` after a key frame, which repeats the previous frame. */
 export function repeatFrame(picture: Picture, index: number): Buffer {
   return new BitWriter()
     .golomb(0, 5, 0)

@@ -1,24 +1,24 @@
-// The texts of playlists (RFC 8216 and its second edition, draft-pantos-hls-rfc8216bis): which tags a stream's form
-// asks for, and in what order they stand. Which segments there are is the timeline's part.
+// Formats HLS playlists (RFC 8216 and draft-pantos-hls-rfc8216bis) with the tags that a stream's features require. The
+// timeline determines which segments exist.
 
 import { GROUP_SEGMENTS, type Stream } from './address.ts';
 import { bytesUntil, FRAME_MS, partsOf, RENDITIONS, type Rendition } from './renditions.ts';
 import { beganAtMs, type Span, type Timeline } from './timeline.ts';
 
-/** Stands where each viewer's own token goes. */
+/** A placeholder for each viewer's token. */
 export const TOKEN_PLACE = '%TOKEN%';
 
-/** AES pads to whole blocks, and adds one where nothing is missing. */
+/** Returns the size after PKCS#7 padding, which adds a full block to aligned input. */
 export const encryptedBytes = (bytes: number): number => bytes + 16 - (bytes % 16);
 
-/** Levels and profile as in picture.ts. */
+/** Profile and level as in h264-frames.ts. */
 const CODECS = { picture: 'avc1.42c01f', sound: 'mp4a.40.2' };
 
-/** A delta update may leave out segments that are older, in target durations: the least that the protocol allows. */
+/** A delta update may skip segments older than this many target durations, the minimum that the protocol allows. */
 const SKIP_TARGETS = 6;
-/** Parts are listed as long as a player may want to begin among them. */
+/** Parts are listed for this many target durations, as long as a player may start among them. */
 const PART_TARGETS = 3;
-/** How far behind the edge a player stays, in parts. */
+/** The player's distance from the live edge, in parts. */
 const HOLD_BACK_PARTS = 3;
 
 const seconds = (frames: number): string => ((frames * FRAME_MS) / 1_000).toFixed(3);
@@ -38,7 +38,7 @@ export function masterPlaylist(stream: Stream): string {
     const about = `BANDWIDTH=${bandwidth},AVERAGE-BANDWIDTH=${bandwidth},CODECS="${CODECS.picture},${CODECS.sound}",${look},AUDIO="sound"`;
     return [`#EXT-X-STREAM-INF:${about}`, uriOf(stream, `${name}/index.m3u8`)];
   });
-  // In a transport stream the first language comes with the picture; CMAF has a track in each file.
+  // In MPEG-TS the first language is muxed with the video; CMAF has one track per file.
   const first = alternative('English', 'en', true, isTrackEach ? soundUri : '');
   return [
     '#EXTM3U',
@@ -76,7 +76,7 @@ function headOf({ timeline, stream, span }: PlaylistContext): string[] {
     lines.push(`#EXT-X-PART-INF:PART-TARGET=${seconds(cut.partFrames)}`);
   }
   lines.push(`#EXT-X-MEDIA-SEQUENCE:${span.first}`);
-  // Counts the cuts that are no longer listed; the stream begins without one.
+  // Counts the discontinuities that are no longer listed. The stream starts without one.
   if (stream.has.has('cuts')) lines.push(`#EXT-X-DISCONTINUITY-SEQUENCE:${Math.max(0, Math.ceil(span.first / GROUP_SEGMENTS) - 1)}`);
   if (stream.kind !== 'live') lines.push(`#EXT-X-PLAYLIST-TYPE:${stream.kind.toUpperCase()}`);
   if (stream.has.has('ll')) lines.push('#EXT-X-INDEPENDENT-SEGMENTS');
@@ -111,7 +111,7 @@ function segmentLines(context: PlaylistContext, number: number, isFirst: boolean
   return [...lines, `#EXT-X-BYTERANGE:${bytes}@${inGroup * bytes}`, uriOf(stream, `file-${group}.${stream.container}`)];
 }
 
-/** What is known of the segment in the making, and where the other renditions are. */
+/** Returns the parts of the incomplete segment, the preload hint and the rendition reports. */
 function edgeLines(context: PlaylistContext): string[] {
   const { stream, rendition, span } = context;
   const next = uriOf(stream, `${span.end}.${span.parts}.${stream.container}`);
@@ -122,7 +122,7 @@ function edgeLines(context: PlaylistContext): string[] {
   return [...partLines(context, span.end, span.parts), `#EXT-X-PRELOAD-HINT:TYPE=PART,URI="${next}"`, ...reports];
 }
 
-/** `isDelta`: without what the player has from before, where that is enough to leave out. */
+/** Formats a media playlist. With `isDelta`, old segments are skipped if there are enough of them. */
 export function mediaPlaylist(context: PlaylistContext, isDelta = false): string {
   const { timeline, stream, span } = context;
   const keptCount = Math.ceil((SKIP_TARGETS * targetSeconds(timeline) * 1_000) / (timeline.cut.segmentFrames * FRAME_MS));

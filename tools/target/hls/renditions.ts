@@ -1,9 +1,9 @@
-// What there is to see and hear, and how it is cut up: the renditions with their bitrates, and the lengths of segments
-// and parts in frames. Every segment of a rendition has one size, so that byte ranges of a long file are arithmetic.
+// The renditions with their bitrates, and the lengths of segments and parts in frames. All segments of a rendition have
+// the same size, so byte ranges can be computed.
 
 import type { Picture } from './picture.ts';
 
-/** 25 frames a second. */
+/** 25 frames per second. */
 export const FRAME_MS = 40;
 
 export type RenditionName = 'low' | 'mid' | 'high' | 'sound';
@@ -11,11 +11,11 @@ export type RenditionName = 'low' | 'mid' | 'high' | 'sound';
 export interface Rendition {
   readonly name: RenditionName;
   readonly kbps: number;
-  /** Null where there is sound alone. */
+  /** Null for an audio-only rendition. */
   readonly picture: Picture | null;
 }
 
-/** Blue, green, red: who looks at a player sees what it plays. */
+/** The video renditions are blue, green and red, so that a player visibly shows which one it plays. */
 export const RENDITIONS: readonly Rendition[] = [
   { name: 'low', kbps: 300, picture: { width: 320, height: 180, colour: [80, 190, 100] } },
   { name: 'mid', kbps: 1_000, picture: { width: 640, height: 360, colour: [130, 80, 90] } },
@@ -25,7 +25,7 @@ export const RENDITIONS: readonly Rendition[] = [
 
 export type Container = 'ts' | 'm4s';
 
-/** How time is cut, in frames. */
+/** Segment and part lengths, in frames. */
 export interface Cut {
   readonly segmentFrames: number;
   /** The last part of a segment may be shorter. */
@@ -39,14 +39,17 @@ export const cutOf = (segmentMs: number, partMs: number): Cut => {
 
 export const partsOf = ({ segmentFrames, partFrames }: Cut): number => Math.ceil(segmentFrames / partFrames);
 
-/** What a transport stream is made of. */
+/** Size of an MPEG-TS packet. */
 export const PACKET_BYTES = 188;
 
-/** Bytes of a segment up to the end of a frame, whole packets. */
+/** Returns the size of a segment's first `frames` frames, rounded down to whole packets. */
 export const bytesUntil = ({ kbps }: Rendition, frames: number): number =>
   Math.floor((kbps * frames * FRAME_MS) / 8 / PACKET_BYTES) * PACKET_BYTES;
 
-/** Number of the first sound frame that begins at or after this moment: 1,024 samples at 48 kHz, 64/3 ms. */
+/**
+ * Returns the number of the first audio frame that starts at or after this video frame. An audio frame is 1,024 samples
+ * at 48 kHz, or 64/3 ms.
+ */
 export const soundFrameAt = (frames: number): number => Math.ceil((frames * FRAME_MS * 3) / 64);
 
 /** AAC-LC, stereo, 48 kHz: 1,024 samples of silence. */

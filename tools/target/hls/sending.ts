@@ -1,6 +1,5 @@
-// How an answer of the streams goes out: with the headers that a CDN adds, whole, in part, slowly or cut short; and the
-// count of what arrived. Node's own response is written to directly, since at thousands of viewers a core every layer
-// costs.
+// Sends HLS responses with CDN-style headers: complete, as a byte range, throttled or truncated. It writes directly to
+// Node's response, because framework overhead matters at thousands of viewers per core.
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Clock } from '../clock.ts';
@@ -8,18 +7,18 @@ import { type HlsStats, tick } from '../counters.ts';
 import type { Kept } from './media.ts';
 
 export interface Parcel {
-  /** `all` for what belongs to no rendition. */
+  /** `all` for resources that belong to no rendition. */
   readonly rendition: string;
   readonly kind: string;
   readonly type: string;
-  /** What is kept and given to all. */
+  /** The cached contents shared by all viewers. */
   readonly kept: Kept;
-  /** Where this viewer gets other bytes of it. */
+  /** Overrides the cached bytes for this viewer. */
   readonly bytes?: Buffer;
   readonly maxAgeSeconds: number;
   readonly encoding?: 'gzip';
   readonly cookie?: string;
-  /** Whether its bytes may be asked for in part. */
+  /** Whether byte ranges may be requested. */
   readonly isMedia?: boolean;
 }
 
@@ -30,7 +29,10 @@ export interface Manner {
 
 const STEP_MS = 100;
 
-/** RFC 9110, section 14.1.2: one range. Undefined when there is none that counts, null when it lies outside. */
+/**
+ * Parses a single byte range (RFC 9110, section 14.1.2). Returns undefined if there is no usable range, and null if it
+ * is unsatisfiable.
+ */
 export function rangeOf(header: string | undefined, length: number): readonly [first: number, end: number] | null | undefined {
   const [, from = '', to = ''] = /^bytes=(\d*)-(\d*)$/.exec(header ?? '') ?? [];
   if (from === '' && to === '') return undefined;
@@ -39,7 +41,7 @@ export function rangeOf(header: string | undefined, length: number): readonly [f
   return first < end ? [first, end] : null;
 }
 
-/** Who plays from a page of another origin sends cookies only where that origin is named. */
+/** Returns the CORS headers. A cross-origin player sends cookies only if its origin is named explicitly. */
 function openTo({ headers }: IncomingMessage): string[] {
   const { origin } = headers;
   return origin === undefined
@@ -64,7 +66,7 @@ function trickle(response: ServerResponse, bytes: Buffer, kbps: number, clock: C
 export class Sender {
   readonly #clock: Clock;
   readonly #stats: HlsStats;
-  /** What was given out already: the first answer of a thing is a CDN's miss. */
+  /** Resources that were already served. The first response for each is a cache miss. */
   #seen = new WeakSet<Kept>();
 
   constructor(clock: Clock, stats: HlsStats) {
@@ -79,7 +81,7 @@ export class Sender {
     response.writeHead(status, headers).end(body);
   }
 
-  /** A browser's question before it asks for a range or sends a cookie. */
+  /** Responds to a CORS preflight request. */
   allow(request: IncomingMessage, response: ServerResponse): void {
     const allowed = [
       'access-control-allow-methods',
@@ -96,7 +98,7 @@ export class Sender {
     const { kept } = parcel;
     const whole = parcel.bytes ?? kept.bytes;
     const range = parcel.isMedia === true ? rangeOf(request.headers.range, whole.length) : undefined;
-    if (range === null) return this.refuse(request, response, 416, 'the range lies behind the end');
+    if (range === null) return this.refuse(request, response, 416, 'the range is beyond the end of the resource');
     const bytes = range === undefined ? whole : whole.subarray(...range);
     const isMiss = !this.#seen.has(kept);
     if (isMiss) this.#seen.add(kept);

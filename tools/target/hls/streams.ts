@@ -1,6 +1,5 @@
-// The live streams of the target, beside fastify: a request for one is answered here, everything else goes on as
-// before. This file decides what a request gets: who is let in, what is there yet, what has to be waited for, and which
-// faults it meets. Faults belong to segments, so all viewers of a rendition meet the same.
+// Serves the target's HLS streams, bypassing Fastify. It authorizes viewers, checks availability, holds blocking
+// requests and injects faults. Faults are tied to segments, so all viewers of a rendition see the same ones.
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { drawAt, STREAMS } from '../chance.ts';
@@ -34,7 +33,7 @@ export class Streams {
   readonly #sender: Sender;
   readonly #texts = new TextStore();
   readonly #waiting: Waiting;
-  /** When live playlists stopped. */
+  /** The time at which live playlists were stalled. */
   #stalledAtMs: number | null = null;
 
   constructor(service: Service) {
@@ -51,12 +50,13 @@ export class Streams {
   answer(request: IncomingMessage, response: ServerResponse): void {
     const [path = '', search = ''] = (request.url ?? '').split('?', 2);
     const found = findWanted(path);
-    if (found === undefined) return this.#refuse({ request, response }, 404, 'there is no such stream, or no such file in it');
+    if (found === undefined) return this.#refuse({ request, response }, 404, 'no such stream, or no such file in it');
     if (request.method === 'OPTIONS') return this.#sender.allow(request, response);
-    if (request.method !== 'GET' && request.method !== 'HEAD') return this.#refuse({ request, response }, 405, 'GET or HEAD');
+    if (request.method !== 'GET' && request.method !== 'HEAD')
+      return this.#refuse({ request, response }, 405, 'only GET and HEAD are allowed');
     const call = { request, response, query: new URLSearchParams(search), stream: found.stream };
     if (this.#isLetIn(call, found.wanted)) this.#give(call, found.wanted);
-    else this.#refuse(call, 403, 'a viewer of this stream needs what the master playlist is asked with, or gives');
+    else this.#refuse(call, 403, 'this stream requires the token from the master playlist URL, or the cookie from its response');
   }
 
   stop(): void {
@@ -112,7 +112,7 @@ export class Streams {
     const parcel = { ...about, type: PLAYLIST, kept: text };
     const token = call.query.get('token');
     if (call.stream.has.has('token') && token !== null) {
-      // Everybody has another text, which is not worth packing for one.
+      // Each viewer gets a different text, so compression is not worthwhile.
       const bytes = Buffer.from(text.bytes.toString().replaceAll(TOKEN_PLACE, token));
       return this.#sender.send(call.request, call.response, { ...parcel, bytes }, AT_ONCE);
     }
@@ -120,7 +120,7 @@ export class Streams {
     this.#sender.send(call.request, call.response, isPacked ? { ...parcel, kept: text.gzip, encoding: 'gzip' } : parcel, AT_ONCE);
   }
 
-  /** What playlists tell: the present, unless they are to stand still. */
+  /** Returns the range of segments that playlists list: the current one, or a frozen one while stalled. */
   #spanOf(stream: Stream): Span {
     const { settings, clock } = this.#service;
     const nowMs = clock.nowMs();
@@ -145,7 +145,7 @@ export class Streams {
     if (asked === null) return send();
     const span = this.#spanOf(stream);
     if (!(asked <= span.end + 2) || (part !== null && !(part >= 0)))
-      return this.#refuse(call, 400, '_HLS_msn is too far ahead, or no number');
+      return this.#refuse(call, 400, '_HLS_msn is too far ahead, or not a number');
     const isThere = (): boolean => {
       const { end: made, parts, isEnded } = this.#spanOf(stream);
       return isEnded || made > asked || (part !== null && made === asked && parts > part);
@@ -154,7 +154,7 @@ export class Streams {
   }
 
   #hold(call: Call, due: number, isThere: () => boolean, then: () => void): void {
-    const giveUp = (): void => this.#refuse(call, 503, 'it did not come in time');
+    const giveUp = (): void => this.#refuse(call, 503, 'the resource did not become available in time');
     this.#waiting.hold(call.response, { isThere, dueMs: due, then, giveUp });
   }
 
@@ -171,21 +171,21 @@ export class Streams {
     if (wanted.kind === 'file') {
       const first = wanted.group * GROUP_SEGMENTS;
       const count = Math.min(GROUP_SEGMENTS, span.end - first);
-      if (count <= 0 || first + GROUP_SEGMENTS <= span.oldest) return this.#refuse(call, 404, 'not there yet, or no longer');
+      if (count <= 0 || first + GROUP_SEGMENTS <= span.oldest) return this.#refuse(call, 404, 'not yet or no longer available');
       const kept = this.#media.file(stream, rendition, wanted.group, count, nowMs);
       const plain = bytesUntil(rendition, this.#timeline.cut.segmentFrames);
       const [from = 0] = rangeOf(call.request.headers.range, kept.bytes.length) ?? [];
       const number = first + Math.floor(from / (stream.has.has('aes') ? encryptedBytes(plain) : plain));
       const parcel = this.#parcelOf(call, rendition, 'segment', kept);
-      // A file that still grows is another one tomorrow.
+      // A file that is still growing must not be cached for long.
       return this.#withFaults(call, number, count < GROUP_SEGMENTS ? { ...parcel, maxAgeSeconds: 1 } : parcel);
     }
     const { number } = wanted;
     const part = wanted.kind === 'part' ? wanted.part : null;
-    // Players ask for parts that playlists only announce.
+    // Players request parts that playlists only hint at.
     const isNext = part !== null && !span.isEnded && number === span.end;
     if (number < span.oldest || (number >= span.end && !isNext) || (part ?? 0) >= partsOf(this.#timeline.cut)) {
-      return this.#refuse(call, 404, 'not there yet, or no longer');
+      return this.#refuse(call, 404, 'not yet or no longer available');
     }
     const give = (): void => {
       const kept =
@@ -224,7 +224,7 @@ export class Streams {
   }
 }
 
-/** Takes requests for streams out of what the HTTP server passes to fastify. */
+/** Intercepts stream requests before the HTTP server passes them to Fastify. */
 export function openStreams(service: Service, server: Server): Streams {
   const streams = new Streams(service);
   const others = server.listeners('request') as ((request: IncomingMessage, response: ServerResponse) => void)[];

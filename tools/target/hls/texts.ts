@@ -1,4 +1,4 @@
-// Playlists as they go out: each is written once for all who ask before it changes, and packed once.
+// Caches playlists, so that each version is formatted and compressed once for all viewers.
 
 import { gzipSync } from 'node:zlib';
 import type { Kept } from './media.ts';
@@ -7,13 +7,13 @@ export interface Text extends Kept {
   readonly gzip: Kept;
 }
 
-/** More than all streams have; who makes up names of streams fills no memory. */
+/** More than all streams need. The limit protects against clients that invent stream names. */
 const TEXTS_MAX = 2_000;
 
 export class TextStore {
   readonly #texts = new Map<string, { readonly version: string; readonly text: Text }>();
 
-  /** The text of this name, written anew when what it was written for, its version, has passed. */
+  /** Returns the cached playlist, or formats it again if its version has changed. */
   get(name: string, version: string, nowMs: number, write: () => string): Text {
     const known = this.#texts.get(name);
     if (known?.version === version) return known.text;

@@ -1,11 +1,11 @@
-// Which segments there are at a moment. Numbers follow from the wall clock and from nothing else, so several targets
-// serve the same live stream, as the machines of a CDN do, and a viewer may go from one to the other. An event begins
-// with the target, and ends; a recording is always whole.
+// Computes which segments exist at a given time. Segment numbers depend only on the wall clock, so several targets
+// serve the same live stream, like the servers of a CDN. An event stream starts with the target and has an end; a VOD
+// stream is always complete.
 
 import type { Stream } from './address.ts';
 import { type Cut, FRAME_MS } from './renditions.ts';
 
-/** Where the live streams began: 2026-01-01T00:00Z. */
+/** The start of all live streams: 2026-01-01T00:00Z. */
 const ORIGIN_MS = 1_767_225_600_000;
 
 export interface Lengths {
@@ -16,27 +16,27 @@ export interface Lengths {
 }
 
 export interface Span {
-  /** The first one in the playlist. */
+  /** The first segment in the playlist. */
   readonly first: number;
-  /** The one that is being made: the first that is not there. */
+  /** The segment in progress, which is the first unavailable one. */
   readonly end: number;
-  /** Whole parts of it. */
+  /** Number of complete parts of that segment. */
   readonly parts: number;
   readonly isEnded: boolean;
-  /** The oldest one that is still given out: playlists that were read a while ago name it. */
+  /** The oldest segment that is still served, because older playlists may list it. */
   readonly oldest: number;
 }
 
 export interface Timeline {
   readonly cut: Cut;
   readonly lengths: Lengths;
-  /** The wall clock when the target started. */
+  /** The wall-clock time at which the target started. */
   readonly startedAtMs: number;
 }
 
 const segmentMs = ({ cut }: Timeline): number => cut.segmentFrames * FRAME_MS;
 
-/** Where segment 0 of a stream began, on the wall clock. An event has had a window before anybody could ask. */
+/** Returns the wall-clock start of segment 0. An event starts one playlist window before the target. */
 function beginningMs(timeline: Timeline, { kind }: Stream): number {
   if (kind !== 'event') return ORIGIN_MS;
   const length = segmentMs(timeline);
@@ -46,7 +46,7 @@ function beginningMs(timeline: Timeline, { kind }: Stream): number {
 export const beganAtMs = (timeline: Timeline, stream: Stream, number: number): number =>
   beginningMs(timeline, stream) + number * segmentMs(timeline);
 
-/** When this part, or the whole segment, is there. */
+/** Returns the time at which this part, or the whole segment, becomes available. */
 export function dueMs(timeline: Timeline, stream: Stream, number: number, part: number | null): number {
   const { segmentFrames, partFrames } = timeline.cut;
   const frames = part === null ? segmentFrames : Math.min(segmentFrames, (part + 1) * partFrames);

@@ -1,6 +1,6 @@
-// Segments as MPEG transport streams (ISO/IEC 13818-1): tables and a key frame begin every part, one packet a frame
-// carries the picture on, and null packets fill up to the bitrate, as from a hardware encoder. Time stamps and
-// continuity counters go on from segment to segment: both follow from the segment's number, so any can be made alone.
+// Builds MPEG transport stream segments (ISO/IEC 13818-1). Each part starts with the tables and a key frame, each
+// further frame takes one packet, and null packets pad to the bitrate. Timestamps and continuity counters follow from
+// the segment number, so any segment can be built independently.
 
 import { keyFrame, parameterSets, repeatFrame } from './picture.ts';
 import { bytesUntil, type Cut, PACKET_BYTES, partsOf, type Rendition, SILENCE, soundFrameAt } from './renditions.ts';
@@ -11,10 +11,10 @@ const VIDEO_PID = 0x101;
 const SOUND_PID = 0x102;
 const PAYLOAD_BYTES = PACKET_BYTES - 4;
 
-/** Of the 90 kHz clock: a frame of the picture, and one of the sound. */
+/** Duration of a video frame and of an audio frame, in 90 kHz ticks. */
 const FRAME_TICKS = 3_600;
 const SOUND_TICKS = 1_920;
-/** How long a decoder has a frame before it shows it. */
+/** Time between a frame's arrival at the decoder and its presentation. */
 const DELAY_TICKS = 45_000;
 
 const NULL_PACKET = Buffer.concat([Buffer.from([0x47, 0x1f, 0xff, 0x10])], PACKET_BYTES).fill(0xff, 4);
@@ -28,7 +28,7 @@ function withChecksum(section: readonly number[]): Buffer {
     crc ^= byte << 24;
     for (let bit = 0; bit < 8; bit += 1) crc = crc < 0 ? (crc << 1) ^ 0x04c11db7 : crc << 1;
   }
-  // The first byte says that the section begins at once.
+  // The first byte is the pointer field: the section starts immediately.
   return Buffer.from([0, ...section, crc >>> 24, (crc >>> 16) & 0xff, (crc >>> 8) & 0xff, crc & 0xff]);
 }
 
@@ -43,18 +43,18 @@ function mapOf(hasPicture: boolean): Buffer {
 
 const MAPS = { picture: mapOf(true), sound: mapOf(false) };
 
-/** Section 2.4.3.6: a stream's packet with the time at which it is shown, 33 bits of it. */
+/** Builds a PES packet with a 33-bit presentation timestamp (section 2.4.3.6). */
 function timed(streamId: number, ticks: number, payload: readonly Buffer[]): Buffer {
   const high = Math.floor(ticks / 2 ** 30) & 7;
   const low = ticks % 2 ** 30;
   const bytes = payload.reduce((sum, { length }) => sum + length, 8);
-  // A picture's length may stay open, and is so in most streams.
+  // The length of a video packet may be unspecified, as it is in most streams.
   const length = streamId === 0xe0 ? 0 : bytes;
   const stamp = [0x21 | (high << 1), low >> 22, ((low >> 14) & 0xfe) | 1, (low >> 7) & 0xff, ((low << 1) & 0xfe) | 1];
   return Buffer.concat([Buffer.from([0, 0, 1, streamId, length >> 8, length & 0xff, 0x80, 0x80, 5, ...stamp]), ...payload]);
 }
 
-/** A frame of sound with the header that lets a decoder begin anywhere (ADTS). */
+/** An audio frame with an ADTS header. */
 const SOUND_FRAME = ((): Buffer => {
   const length = SILENCE.length + 7;
   return Buffer.concat([Buffer.from([0xff, 0xf1, 0x4c, 0x80, length >> 3, ((length & 7) << 5) | 0x1f, 0xfc]), SILENCE]);
@@ -69,7 +69,7 @@ class Packets {
     this.bytes = Buffer.alloc(size, NULL_PACKET);
   }
 
-  /** Null packets up to here; they are there already. */
+  /** Skips to this position. The buffer is prefilled with null packets. */
   padTo(position: number): void {
     this.#at = Math.max(this.#at, position);
   }
@@ -85,7 +85,7 @@ class Packets {
     return at + 4;
   }
 
-  /** The adaptation field: `bytes` long in all, with the stream's clock where it is given. */
+  /** Writes an adaptation field of `bytes` bytes in total, with a PCR if one is given. */
   #adapt(at: number, bytes: number, clockTicks: number | null, isKey = false): void {
     this.bytes[at - 1]! |= 0x20;
     this.bytes[at] = bytes - 1;
@@ -97,12 +97,12 @@ class Packets {
     this.bytes[at + 7] = 0;
   }
 
-  /** The clock alone. */
+  /** Writes a packet with only a PCR. */
   clock(pid: number, ticks: number): void {
     this.#adapt(this.#open(pid, false, false), PAYLOAD_BYTES, ticks);
   }
 
-  /** Spreads `payload` over packets, over `count` of them where it would fit into fewer. */
+  /** Splits `payload` into packets, using at least `count` of them. */
   write(pid: number, payload: Buffer, { clockTicks = null as number | null, isKey = false, count = 1 } = {}): void {
     let sent = 0;
     for (let left = count; sent < payload.length; left -= 1) {
@@ -120,7 +120,8 @@ class Packets {
 function writeSound(packets: Packets, firstFrame: number, endFrame: number): void {
   const first = soundFrameAt(firstFrame);
   const count = soundFrameAt(endFrame) - first;
-  // One frame more or less must not change the number of packets, or the counters of later segments would be wrong.
+  // The packet count must not depend on one frame more or less, or the continuity counters of later segments would be
+  // wrong.
   const mostBytes = SOUND_FRAME.length * Math.ceil(((endFrame - firstFrame) * FRAME_TICKS) / SOUND_TICKS) + 14;
   const frames = new Array<Buffer>(count).fill(SOUND_FRAME);
   const packet = timed(0xc0, (first * SOUND_TICKS + DELAY_TICKS) % 2 ** 33, frames);
@@ -151,11 +152,11 @@ function fill(packets: Packets, rendition: Rendition, cut: Cut, number: number):
   }
 }
 
-/** Segment `number` of a stream whose time begins with segment 0; parts end where `bytesUntil` says. */
+/** Builds segment `number` of a stream that starts at segment 0. Parts end at the offsets given by `bytesUntil`. */
 export function transportSegment(rendition: Rendition, cut: Cut, number: number): Buffer {
   const size = bytesUntil(rendition, cut.segmentFrames);
   const packets = new Packets(size);
-  // All segments have the same number of packets of each kind, so the second one's counters tell everyone's.
+  // All segments have the same number of packets per PID, so the counters after one segment determine those of all others.
   const one = new Packets(size);
   fill(one, rendition, cut, 0);
   for (const [pid, counter] of one.counters) packets.counters.set(pid, ((number % 16) * counter) & 15);

@@ -1,5 +1,5 @@
-// Requests that are held until what they ask for is there: news of a playlist, or a part that was only announced
-// (rfc8216bis, section 6.2.5.2). Who waits for longer than three segments is told that nothing came.
+// Holds blocking requests until a playlist update or a hinted part is available (rfc8216bis, section 6.2.5.2). A
+// request fails after three segment durations.
 
 import type { ServerResponse } from 'node:http';
 import type { Clock } from '../clock.ts';
@@ -7,14 +7,14 @@ import { begin, end, type Tally } from '../counters.ts';
 
 export interface Awaited {
   isThere(): boolean;
-  /** On the wall clock; it may come later, or never. */
+  /** Expected wall-clock time of availability. It may be later, or never. */
   readonly dueMs: number;
   then(): void;
   giveUp(): void;
 }
 
 const SEGMENTS_MAX = 3;
-/** What is overdue may come at any moment. */
+/** Poll interval for an overdue resource. */
 const RETRY_MS = 40;
 
 export class Waiting {
@@ -29,7 +29,7 @@ export class Waiting {
     this.#msMax = SEGMENTS_MAX * segmentMs;
   }
 
-  /** Whoever still waits is told that nothing comes. */
+  /** Fails all pending requests. */
   stop(): void {
     for (const release of [...this.#held]) release();
   }

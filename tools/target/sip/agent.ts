@@ -1,5 +1,4 @@
-// Where SIP messages arrive: each goes to the part that knows what to do with it. Pure dispatch, no sockets: what came
-// over the wire and could not be read is listener.ts's part, and what the parts share is the Bridge.
+// Dispatches parsed SIP messages to their handlers. listener.ts owns the sockets and handles unparsable input.
 
 import type { SipMessage, SipRequest } from '../../../node/wire/sip/message.ts';
 import { requestProblem } from '../../../node/wire/sip/request-check.ts';
@@ -14,7 +13,7 @@ import { receiveInvite } from './invite.ts';
 import { receiveRegister } from './register.ts';
 import type { ServerTransaction } from './transactions.ts';
 
-/** Of an INVITE's refusal, or of a 2xx of a call; others are counted and forgotten, as nobody may answer an ACK. */
+/** Dispatches an ACK for a rejected INVITE or for a call's 2xx. Other ACKs are only counted, because an ACK never gets a response. */
 function dispatchAck(bridge: Bridge, ack: SipRequest): void {
   const refused = bridge.transactions.inviteOf(ack);
   const call = callOf(bridge, ack);
@@ -67,7 +66,7 @@ export function receiveMessage(bridge: Bridge, message: SipMessage, from: Flow):
   tick(counters.requests, CAPABILITIES.methods.includes(message.method) ? message.method : 'other');
   const problem = requestProblem(message, CAPABILITIES);
   if (problem !== null) return reply(bridge, transaction, problem.status, problem.headers, problem.reason);
-  // A CANCEL carries the tags of the INVITE it cancels, so a To tag does not tell where it belongs.
+  // A CANCEL carries the tags of the INVITE that it cancels, so its To tag does not identify a dialog.
   const call = message.method === 'CANCEL' ? undefined : callOf(bridge, message);
   if (call !== undefined) return receiveInDialog(bridge, call, transaction);
   if (message.toTag === '' || message.method === 'CANCEL') return dispatchOutside(bridge, transaction);

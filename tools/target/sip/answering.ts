@@ -1,5 +1,5 @@
-// The 200 to an INVITE, the first and the later ones: what it says, that it is sent again until its ACK comes (RFC
-// 3261, 13.3.1.4), and what the first one starts: the timers of the call, the PIN or the meeting.
+// Answers initial INVITEs and re-INVITEs with 200, retransmitted until the ACK arrives (RFC 3261, 13.3.1.4). The first
+// answer also starts the call's timers and either PIN entry or the meeting.
 
 import type { SipHeader, SipRequest } from '../../../node/wire/sip/message.ts';
 import { type Bridge, capabilityHeaders, contactOf } from './bridge.ts';
@@ -9,7 +9,7 @@ import { repeat, T2_MS } from './repeat.ts';
 import { type SessionTimer, startSessionTimer } from './session-timer.ts';
 import type { ServerTransaction } from './transactions.ts';
 
-/** Headers of every 200 that carries a description. */
+/** Returns the headers of a 200 with a session description. */
 export const sessionHeaders = (transaction: ServerTransaction, timer: SessionTimer | null): SipHeader[] => [
   { name: 'contact', value: contactOf(transaction.from) },
   ...capabilityHeaders,
@@ -17,7 +17,7 @@ export const sessionHeaders = (transaction: ServerTransaction, timer: SessionTim
   ...(timer?.headers ?? []),
 ];
 
-/** Answers an INVITE of the call with 200; `isOffer`: the description is our offer, and the ACK brings the answer. */
+/** Sends a 200 to an INVITE. With `isOffer`, the description is an offer and the ACK carries the answer. */
 export function sendOk(bridge: Bridge, call: Call, transaction: ServerTransaction, timer: SessionTimer | null, isOffer: boolean): void {
   const { flow, request } = transaction;
   const body = describeCall(call);
@@ -37,7 +37,7 @@ export function sendOk(bridge: Bridge, call: Call, transaction: ServerTransactio
   startSessionTimer(bridge, call, timer);
 }
 
-/** The first 200: from here on it is a call. */
+/** Sends the first 200, which establishes the call. */
 export function answerCall(bridge: Bridge, call: Call, timer: SessionTimer | null, isOffer: boolean): void {
   clearTimer(call, 'provisional');
   call.state = 'answered';
@@ -46,7 +46,7 @@ export function answerCall(bridge: Bridge, call: Call, timer: SessionTimer | nul
   call.seat.answered();
 }
 
-/** The ACK of a 2xx; one that belongs to none is only counted. */
+/** Handles the ACK of a 2xx. An ACK that matches none is ignored. */
 export function receiveAck(bridge: Bridge, call: Call, ack: SipRequest): void {
   const { unacknowledged } = call;
   if (unacknowledged === null || unacknowledged.cseq !== ack.cseq) return;

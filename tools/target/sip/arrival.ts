@@ -1,6 +1,5 @@
-// What happens to a REGISTER, OPTIONS or INVITE from outside of every call before anybody looks at what it wants: the
-// faults that settings inject, and credentials. The n-th such request draws its fate from the seed, as HTTP requests
-// do.
+// Applies injected faults and authentication to out-of-dialog REGISTER, OPTIONS and INVITE requests. As with HTTP, the
+// outcome for the nth request derives from the seed.
 
 import { fateOf } from '../calls/fate.ts';
 import { drawAt, STREAMS } from '../chance.ts';
@@ -18,7 +17,7 @@ function rulesOf({ service }: Bridge): NonceRules {
   };
 }
 
-/** True when the request may go on; a challenge is a refusal. */
+/** Returns true if the request may proceed. Otherwise it sends a challenge. */
 function isAuthorized(bridge: Bridge, transaction: ServerTransaction): boolean {
   const { settings, options, counters } = bridge.service;
   const isLoop = settings.sipAuthLoop === 'on';
@@ -40,7 +39,7 @@ function isAuthorized(bridge: Bridge, transaction: ServerTransaction): boolean {
   return false;
 }
 
-/** True when the request is to be served; otherwise it was answered, or never will be. */
+/** Returns true if the request should be served. Otherwise it has been rejected or ignored. */
 export function mayPass(bridge: Bridge, transaction: ServerTransaction): boolean {
   const { service } = bridge;
   const { method } = transaction.request;

@@ -1,5 +1,5 @@
-// What the parts of the SIP server share: the running service, its transactions, media and calls. A part gets a Bridge
-// and nothing else, so a test can drive all of it by hand, without sockets and on a clock of its own.
+// The state that the parts of the SIP server share: service, transactions, media and calls. They depend only on this
+// object, so tests can drive them without sockets and with a fake clock.
 
 import type { SipHeader } from '../../../node/wire/sip/message.ts';
 import type { ServerCapabilities } from '../../../node/wire/sip/request-check.ts';
@@ -19,13 +19,13 @@ export interface Bridge {
   readonly media: Media;
   readonly transactions: Transactions;
   readonly registrar: Registrar;
-  /** By Call-ID and our tag. */
+  /** Keyed by Call-ID and local tag. */
   readonly calls: Map<string, Call>;
-  /** Tags given out. */
+  /** Number of tags issued. */
   tags: number;
-  /** Requests that faults were drawn for. */
+  /** Number of requests so far, which is the index of the next fault draw. */
   arrivals: number;
-  /** Nothing new is begun: 503. */
+  /** When true, new requests get 503. */
   isStopping: boolean;
 }
 
@@ -35,7 +35,7 @@ export interface BridgeInit {
   readonly media: Media;
 }
 
-/** What is refused for being none of it: 405, 415, 416, 420, 501 (node/wire/sip/request-check.ts). */
+/** Unsupported requests get 405, 415, 416, 420 or 501 (node/wire/sip/request-check.ts). */
 export const CAPABILITIES: ServerCapabilities = {
   role: 'registrar',
   methods: ['INVITE', 'ACK', 'BYE', 'CANCEL', 'OPTIONS', 'INFO', 'PRACK', 'UPDATE', 'REGISTER'],
@@ -62,7 +62,7 @@ export function createBridge(init: BridgeInit): Bridge {
   };
 }
 
-/** Unique for this server, and the same in every run of a seed. */
+/** Returns a tag that is unique for this server and the same in every run with this seed. */
 export function nextTag(bridge: Bridge): string {
   const number = bridge.tags++;
   return `${bitsAt(bridge.service.options.seed, STREAMS.sipTag, number).toString(36)}-${number}`;
@@ -71,13 +71,13 @@ export function nextTag(bridge: Bridge): string {
 export const contactOf = ({ localHost, localPort, transport }: Flow): string =>
   `<sip:bridge@${bracketed(localHost)}:${localPort}${transport === 'TCP' ? ';transport=tcp' : ''}>`;
 
-/** RFC 3261, 20.43: what a person may want to know of a refusal. */
+/** Builds a Warning header that explains a rejection (RFC 3261, 20.43). */
 export const warning = (code: number, text: string): SipHeader => ({
   name: 'warning',
   value: `${code} target "${text.replace(/["\\\r\n]/g, ' ')}"`,
 });
 
-/** A final answer outside of every call. */
+/** Sends a final response outside of any call. */
 export function reply(
   bridge: Bridge,
   transaction: ServerTransaction,

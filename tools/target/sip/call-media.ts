@@ -1,5 +1,5 @@
-// The media of a call: which streams an offer and its answer make, change and close, and what our description says.
-// Streams get their ports here; which codecs and directions is offer-answer.ts.
+// Opens, changes and closes the streams of a call according to offer and answer, and writes the local session
+// description. offer-answer.ts negotiates codecs and directions.
 
 import { parseSdp, type SessionDescription, writeSdp } from '../../../node/wire/sdp.ts';
 import { parseMediaType } from '../../../node/wire/sip/headers.ts';
@@ -10,7 +10,7 @@ import type { Bridge } from './bridge.ts';
 import type { Call, CallLine } from './call.ts';
 import { answerLines, describe, type Line, offerLine, settleOffer } from './offer-answer.ts';
 
-/** The session description of a request; `none`: it has none; 400: one that cannot be read. */
+/** Returns the session description of a request, `none` if it has none, or 400 if it is malformed. */
 export function sessionOf(bridge: Bridge, request: SipRequest): SessionDescription | 'none' | 400 {
   const type = parseMediaType(headerOf(request, 'content-type') ?? '')?.type;
   if (request.body.length === 0 || type !== 'application/sdp') return 'none';
@@ -22,7 +22,7 @@ export function sessionOf(bridge: Bridge, request: SipRequest): SessionDescripti
 
 const plansOf = (call: Call): (StreamPlan | null)[] => call.lines.map(({ stream }) => stream?.plan ?? null);
 
-/** Our lines for an offer (null: we are to make one); null when not one of them can be had. */
+/** Returns the media lines that answer an offer, or a new offer if `offer` is null. Returns null if no line is acceptable. */
 export function linesFor(call: Call | null, offer: SessionDescription | null): Line[] | null {
   if (offer === null) return [offerLine()];
   const lines = answerLines(offer, call === null ? [] : plansOf(call));
@@ -44,9 +44,7 @@ async function streamFor(bridge: Bridge, call: Call, plan: StreamPlan, before: M
   return stream;
 }
 
-/**
- * Makes the lines real; answers why not, null when all went well. What was opened is the call's, and closed with it.
- */
+/** Opens and updates the streams for these lines. Returns the reason for a failure, or null. Opened streams are closed with the call. */
 export async function applyLines(bridge: Bridge, call: Call, lines: readonly Line[]): Promise<string | null> {
   const before = call.lines;
   const applied: CallLine[] = [];
@@ -69,7 +67,7 @@ export async function applyLines(bridge: Bridge, call: Call, lines: readonly Lin
   return problem;
 }
 
-/** The answer in an ACK to our offer, line by line; false when nothing of it is left. */
+/** Applies the answer that an ACK carries. Returns false if no stream remains. */
 export function applyAnswer(bridge: Bridge, call: Call, answer: SessionDescription): boolean {
   if (answer.media.length !== call.lines.length) return false;
   for (const [index, line] of call.lines.entries()) {
@@ -83,7 +81,7 @@ export function applyAnswer(bridge: Bridge, call: Call, answer: SessionDescripti
   return call.lines.some(({ stream }) => stream !== null);
 }
 
-/** Our description as text; its version goes up when it says something else than before (RFC 3264, 8). */
+/** Returns the local session description, and increments its version if it has changed (RFC 3264, 8). */
 export function describeCall(call: Call): string {
   const media = call.lines.map((line) => line.media);
   const write = (version: number): string => writeSdp(describe(media, call.invite.from.localHost, call.sdp.sessionId, version));

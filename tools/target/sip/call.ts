@@ -1,6 +1,6 @@
-// A call: one dialog with a caller (RFC 3261, section 12) from ringing to its end, its timers, and its place in a
-// meeting. Here is what every part does with a call: find it, send a request in it, end it. How it begins is invite.ts,
-// what happens in it in-dialog.ts, its media call-media.ts.
+// A call: one dialog (RFC 3261, section 12) from ringing to its end, with its timers and its seat in a meeting. This
+// file finds calls, sends in-dialog requests and ends calls. See invite.ts for setup, in-dialog.ts for requests and
+// call-media.ts for media.
 
 import type { MediaDescription } from '../../../node/wire/sdp.ts';
 import type { SipHeader, SipRequest, SipResponse } from '../../../node/wire/sip/message.ts';
@@ -16,11 +16,11 @@ import { type Bridge, contactOf, nextTag } from './bridge.ts';
 import type { Flow } from './flow.ts';
 import type { ServerTransaction } from './transactions.ts';
 
-/** What an answer waits for: a port, the set time, the PRACK of a reliable 180. */
+/** The preconditions for answering: ports, the configured delay, and the PRACK of a reliable 180. */
 export type Awaited = 'ports' | 'delay' | 'prack';
 export type TimerName = 'answer' | 'ack' | 'provisional' | 'session';
 
-/** Why we end a call: cause and text of the Reason header (RFC 3326). */
+/** Cause and text of the Reason header (RFC 3326) when the server ends a call. */
 export const END_REASONS = {
   meeting: { cause: 410, text: 'the meeting was ended' },
   participant: { cause: 403, text: 'the participant was removed' },
@@ -36,7 +36,7 @@ export const END_REASONS = {
 export type EndReason = keyof typeof END_REASONS;
 
 export interface CallLine {
-  /** As we last described it. */
+  /** As in the last local description. */
   media: MediaDescription;
   stream: MediaStream | null;
 }
@@ -50,21 +50,21 @@ export interface Call {
   state: 'ringing' | 'answered' | 'ended';
   readonly seat: Seat;
   remoteTarget: string;
-  /** Of the last request in it. */
+  /** The flow of the last request in the dialog. */
   flow: Flow;
   localCseq: number;
   remoteCseq: number;
   readonly awaited: Set<Awaited>;
-  /** Answers; called when the last of the awaited has arrived. */
+  /** Answers the call. Called when the last precondition is met. */
   onReady: () => void;
   lines: CallLine[];
-  /** Our last description, without its version, and that. */
+  /** The last local description, with its version stored separately. */
   sdp: { readonly sessionId: number; text: string; version: number };
-  /** A re-INVITE or UPDATE is being worked on. */
+  /** Whether a re-INVITE or UPDATE is in progress. */
   isChanging: boolean;
-  /** CSeq of the 2xx that waits for its ACK; `isOffer`: the ACK brings the answer to our offer. */
+  /** The CSeq of the 2xx that awaits its ACK. With `isOffer`, the ACK carries the answer. */
   unacknowledged: { readonly cseq: number; readonly isOffer: boolean } | null;
-  /** To be done when the ACK is there: no BYE before (RFC 3261, 15). */
+  /** A hang-up deferred until the ACK, because no BYE may be sent before it (RFC 3261, 15). */
   endOnAck: EndReason | null;
   readonly timers: Map<TimerName, () => void>;
 }
@@ -106,13 +106,13 @@ export function createCall(bridge: Bridge, invite: ServerTransaction, meeting: M
   return call;
 }
 
-/** The call of a request: Call-ID and both tags fit. A forged one that knows only some of them finds nothing. */
+/** Returns the call whose Call-ID and both tags match, so that a partially forged request finds none. */
 export function callOf(bridge: Bridge, request: SipRequest): Call | undefined {
   const call = bridge.calls.get(callKey(request.callId, request.toTag));
   return call?.invite.request.fromTag === request.fromTag ? call : undefined;
 }
 
-/** Replaces the timer of that name. */
+/** Sets a timer, replacing any with the same name. */
 export function setTimer(call: Call, name: TimerName, cancel: () => void): void {
   clearTimer(call, name);
   call.timers.set(name, cancel);
@@ -123,16 +123,16 @@ export function clearTimer(call: Call, name: TimerName): void {
   call.timers.delete(name);
 }
 
-/** One thing less to wait for. */
+/** Marks a precondition as met. */
 export function arrive(call: Call, what: Awaited): void {
   if (call.state === 'ringing' && call.awaited.delete(what) && call.awaited.size === 0) call.onReady();
 }
 
-/** Where the dialog's requests go: over UDP to the next hop's address, over TCP back over the caller's connection. */
+/** Returns the flow for in-dialog requests: the next hop's address for UDP, or the caller's connection for TCP. */
 function flowTo(bridge: Bridge, call: Call, nextHop: string): Flow {
   if (call.flow.transport === 'TCP') return call.flow;
   const uri = sipUriIn(`<${nextHop}>`);
-  // Host names stay unresolved here: a caller that gives one is answered where its requests came from.
+  // Host names are not resolved. Requests to such a caller go to the source address of its requests.
   return (uri === null ? null : bridge.flows.udpTo(uri.host, uri.port ?? 5060)) ?? call.flow;
 }
 
@@ -161,7 +161,7 @@ export function sendInDialog(
   bridge.transactions.request(branch, bytes, flow, onEnd);
 }
 
-/** Ends the call on our side: timers, media, participant. */
+/** Releases the call's timers, media and participant. */
 function finish(bridge: Bridge, call: Call): void {
   const { service, media } = bridge;
   call.state = 'ended';
@@ -172,7 +172,7 @@ function finish(bridge: Bridge, call: Call): void {
   call.seat.leave();
 }
 
-/** Refuses the INVITE of a call that still rings. */
+/** Rejects the INVITE of a call that is still ringing. */
 export function refuseCall(bridge: Bridge, call: Call, status: number, headers: readonly SipHeader[] = []): void {
   const { transactions, service } = bridge;
   transactions.respond(call.invite, { status, toTag: call.localTag, headers });
@@ -181,7 +181,7 @@ export function refuseCall(bridge: Bridge, call: Call, status: number, headers: 
   bridge.calls.delete(call.key);
 }
 
-/** After the caller's BYE. */
+/** Ends the call after the caller's BYE. */
 export function endByCaller(bridge: Bridge, call: Call): void {
   tick(bridge.service.counters.sip.calls.ended, 'caller');
   finish(bridge, call);
@@ -189,8 +189,8 @@ export function endByCaller(bridge: Bridge, call: Call): void {
 }
 
 /**
- * Ends a call from our side, whatever its state: a refusal, or a BYE as soon as the ACK allows one (`isUrgent`: at
- * once).
+ * Ends a call in any state: with a rejection while it rings, otherwise with a BYE once the ACK allows one, or
+ * immediately if `isUrgent`.
  */
 export function hangUp(bridge: Bridge, call: Call, why: EndReason, isUrgent = false): void {
   const { cause, text } = END_REASONS[why];
@@ -203,6 +203,6 @@ export function hangUp(bridge: Bridge, call: Call, why: EndReason, isUrgent = fa
   }
   tick(bridge.service.counters.sip.calls.ended, why);
   finish(bridge, call);
-  // Until the BYE is answered one that crosses it is answered too.
+  // Keep the dialog until the BYE completes, so that a crossing BYE still gets a response.
   sendInDialog(bridge, call, 'BYE', [reason], () => bridge.calls.delete(call.key));
 }

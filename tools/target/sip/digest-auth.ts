@@ -1,7 +1,6 @@
-// Digest authentication as a server does it (RFC 7616 with RFC 8760's SHA-256; RFC 3261, section 22): the challenge,
-// and whether credentials answer it. Hashes are computed here and not by the generator's code. Nonces need no memory:
-// each holds its time and a keyed check, so a forged one is wrong and an old one is stale. A nonce may be used again
-// while it is young: counting `nc` would cost memory and a test server has nothing to guard.
+// Server-side digest authentication (RFC 7616 with SHA-256 from RFC 8760; RFC 3261, section 22), independent of the
+// load generator's code. Nonces are stateless: each holds its time and a keyed hash. A nonce may be reused until it
+// expires, because tracking `nc` would cost memory and a test server has nothing to protect.
 
 import { createHash } from 'node:crypto';
 
@@ -15,7 +14,7 @@ export interface NonceRules {
   readonly nonceMs: number;
 }
 
-/** Parameters of an Authorization header, names in lower case, quotes taken off. */
+/** The parameters of an Authorization header, unquoted and with lower-case names. */
 export type Credentials = ReadonlyMap<string, string>;
 
 const hash = (algorithm: Algorithm, text: string): string =>
@@ -28,14 +27,14 @@ function nonceAt({ secret, nowMs }: NonceRules): string {
   return `${time}.${hash('sha-256', `${time}:${secret}`).slice(0, 24)}`;
 }
 
-/** Age of a nonce of ours in ms; null when it is none. */
+/** Returns the age of a nonce in milliseconds, or null if this server did not issue it. */
 function ageOf(nonce: string, rules: NonceRules): number | null {
   const issuedMs = Number.parseInt(nonce, 16);
   if (!Number.isFinite(issuedMs) || nonceAt({ ...rules, nowMs: issuedMs }) !== nonce) return null;
   return rules.nowMs - issuedMs;
 }
 
-/** Value of WWW-Authenticate. */
+/** Returns the value of the WWW-Authenticate header. */
 export function challengeOf(algorithm: Algorithm, rules: NonceRules, isStale: boolean): string {
   const stale = isStale ? ', stale=true' : '';
   return `Digest realm="${REALM}", nonce="${nonceAt(rules)}", algorithm=${algorithm === 'md5' ? 'MD5' : 'SHA-256'}, qop="auth"${stale}`;
@@ -43,7 +42,7 @@ export function challengeOf(algorithm: Algorithm, rules: NonceRules, isStale: bo
 
 const PARAMETER = /([a-z-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|([^\s,"]+))\s*(?:,\s*|$)/iy;
 
-/** Reads `Digest a="b", c=d`; null when it is something else. */
+/** Parses `Digest a="b", c=d`. Returns null for anything else. */
 export function readCredentials(value: string): Credentials | null {
   const scheme = /^Digest\s+/i.exec(value);
   if (scheme === null) return null;
@@ -61,15 +60,12 @@ export interface AuthQuestion {
   readonly algorithm: Algorithm;
   readonly rules: NonceRules;
   readonly method: string;
-  /** The Request-URI; credentials for another are refused (RFC 7616, 3.4.6). */
+  /** The Request-URI. Credentials for another URI are rejected (RFC 7616, 3.4.6). */
   readonly uri: string;
   readonly password: string;
 }
 
-/**
- * `stale`: everything is right but the nonce too old; `foreign`: not for this realm, algorithm or URI, so no try at
- * all.
- */
+/** `stale`: valid except that the nonce has expired. `foreign`: for another realm, algorithm or URI, so not counted as an attempt. */
 export type AuthVerdict = 'ok' | 'stale' | 'wrong' | 'foreign';
 
 export function judge(credentials: Credentials, question: AuthQuestion): AuthVerdict {

@@ -1,19 +1,19 @@
-// A way to a SIP peer: what a message came over and what can be sent back over it. TCP flows are connections and may be
-// gone; UDP flows are only addresses. Opening and closing is listener.ts's part, what to send transactions.ts's.
+// A flow to a SIP peer, over which messages arrive and are sent. A TCP flow is a connection and can close; a UDP flow
+// is only an address. listener.ts opens and closes flows.
 
 export interface Flow {
   readonly transport: 'UDP' | 'TCP';
-  /** The peer. */
+  /** The peer's address. */
   readonly host: string;
   readonly port: number;
-  /** How this server is reached: for Via and Contact. */
+  /** The local address for Via and Contact. */
   readonly localHost: string;
   readonly localPort: number;
-  /** Copies what it keeps. False when the connection is gone. */
+  /** Copies the bytes if it must retain them. Returns false if the connection is closed. */
   send(bytes: Uint8Array): boolean;
 }
 
 export interface Flows {
-  /** The UDP flow to an IP literal; null when there is no such address. */
+  /** Returns the UDP flow to an IP literal, or null if `host` is not one. */
   udpTo(host: string, port: number): Flow | null;
 }

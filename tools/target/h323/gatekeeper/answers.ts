@@ -1,6 +1,6 @@
-// What the gatekeeper answers to each request (H.225.0, 7.8 to 7.15), and what that changes in its zone. A request that
-// comes again does no harm, so no answer is kept. Calls go to registered terminals and to the bridge, and a terminal can
-// register only its own host: nobody can have the gatekeeper connect to a third.
+// Handles the gatekeeper's RAS requests (H.225.0, 7.8 to 7.15) and updates its zone. Requests are idempotent, so
+// responses are not cached. Calls go only to registered terminals and to the bridge, and a terminal can register only
+// its own host, so the gatekeeper cannot be made to connect to a third party.
 
 import { fromAliases, fromTransport, hexOf, toAliases, toTransport } from '../../../../node/h323/addresses.ts';
 import type { Address } from '../../../../node/h323/types.ts';
@@ -19,9 +19,9 @@ const OPENING = { protocolIdentifier: H225_PROTOCOL, gatekeeperIdentifier: GATEK
 const TIME_TO_LIVE_S_MAX = 600;
 const ALIASES_MAX = 16;
 const REPORT_EVERY_S = 120;
-/** Two reports in a row may be lost. */
+/** Tolerates the loss of two consecutive reports. */
 const CALL_LIFE_MS = 3.5 * REPORT_EVERY_S * 1000;
-/** A call gets less than it asks for as long as G.711 fits. */
+/** A call may get less bandwidth than requested, as long as G.711 fits. */
 const UNITS_MIN = bandwidthUnits(64_000);
 const PARTIES_MAX = 2;
 const NO_UUIES = {
@@ -44,7 +44,7 @@ export interface Desk {
   readonly init: GatekeeperInit;
   readonly zone: Zone;
   readonly rasPort: number;
-  /** Null: calls go direct. */
+  /** Null for direct call signaling. */
   readonly relayPort: number | null;
   readonly nextId: () => string;
 }
@@ -54,11 +54,11 @@ type CallName = Pick<RasBody<'admissionRequest'>, 'callIdentifier' | 'conference
 /** Version 1 has no call identifier. */
 export const callIdOf = ({ callIdentifier, conferenceID }: CallName): string => hexOf(callIdentifier?.guid ?? conferenceID);
 
-/** A socket on :: sees IPv4 in the form of IPv6. */
+/** A socket on :: reports IPv4 peers as IPv4-mapped IPv6 addresses. */
 const hostOf = (from: NetAddress): string => from.host.replace(/^::ffff:(?=\d+\.)/, '');
 const ours = ({ init }: Desk, from: NetAddress, port: number): Address => ({ host: init.localHost(hostOf(from)), port });
 
-/** Null for what has no answer. */
+/** Returns null for a message that needs no response. */
 export function answerTo(desk: Desk, message: RasMessage, from: NetAddress): RasMessage | null {
   if (message.gatekeeperRequest !== undefined) return discover(desk, message.gatekeeperRequest, from);
   if (message.registrationRequest !== undefined) return register(desk, message.registrationRequest, from);
@@ -71,7 +71,7 @@ export function answerTo(desk: Desk, message: RasMessage, from: NetAddress): Ras
 }
 
 export function denialOf(message: RasMessage, requestSeqNum: number, objection: Objection): RasMessage | null {
-  // The network may have doubled it, and then a reject would race the confirm.
+  // The network may have duplicated the request, and a reject would then race the confirm.
   if (objection === 'securityReplay') return null;
   const rejectReason = objection === 'securityDenial' ? { securityDenial: null } : { securityError: { [objection]: null } };
   const reject = { requestSeqNum, rejectReason };
@@ -121,7 +121,7 @@ function enter(
   if (signalAddress == null) return { invalidCallSignalAddress: null };
   const aliases = fromAliases(request.terminalAlias);
   if (aliases.length > ALIASES_MAX) return { invalidAlias: null };
-  // Who registers in full at the same address has started anew, and his calls are gone.
+  // A full registration from the same address means that the terminal has restarted and its calls are gone.
   const earlier = zone.memberAt(signalAddress);
   const taken = aliases.filter((alias) => (zone.memberNamed(alias) ?? earlier) !== earlier);
   if (taken.length > 0) return { duplicateAlias: toAliases(taken) };

@@ -1,5 +1,5 @@
-// The target's gatekeeper, put together: a UDP socket whose requests pass the password check and are answered to where they
-// came from, a sweep for what has run out, and the relay if calls are routed. It has one zone and no neighbours.
+// The target's gatekeeper, with a single zone and no neighbors. It authenticates RAS requests on a UDP socket and
+// responds to their source address, expires registrations periodically, and runs the relay if calls are routed.
 
 import { toTransport } from '../../../../node/h323/addresses.ts';
 import type { NetAddress, UdpSocket } from '../../../../node/media/udp.ts';
@@ -12,7 +12,7 @@ import { startRelay } from './relay.ts';
 import type { Gatekeeper, GatekeeperInit } from './types.ts';
 import { Zone } from './zone.ts';
 
-/** A sweep looks at everybody. */
+/** Each sweep visits all registrations. */
 const SWEEP_MS = 1_000;
 const UNIT_BITS = 100;
 const NUMBER_MAX = 65_535;
@@ -30,11 +30,11 @@ const SERVED: Readonly<Record<string, string>> = {
 interface Server extends Desk {
   readonly socket: UdpSocket;
   readonly passwords: PasswordCheck | null;
-  /** Of our own last request. */
+  /** Sequence number of the gatekeeper's last request. */
   requestSeqNum: number;
 }
 
-/** Rejects with the system's error when a port cannot be had. */
+/** Starts the gatekeeper. Rejects with the system error if a port is unavailable. */
 export async function startGatekeeper(init: GatekeeperInit): Promise<Gatekeeper> {
   const { clock, wallMs, network, host, port, password } = init;
   const zone = new Zone(Math.floor((init.bitsPerSecondMax ?? Infinity) / UNIT_BITS));
@@ -88,7 +88,7 @@ function receive(server: Server, bytes: Uint8Array, from: NetAddress): void {
   if (objection !== null) {
     init.onCount(objection);
     const denial = denialOf(message, requestSeqNum, objection);
-    // Unsigned: a stranger could try passwords on a signature at leisure.
+    // Send it unsigned, because a signature would allow an offline password attack.
     if (denial !== null) socket.send(encodeRas(denial, null), from);
     return;
   }
@@ -99,7 +99,7 @@ function receive(server: Server, bytes: Uint8Array, from: NetAddress): void {
   socket.send(encodeRas(answer, check?.signerFor(receiverId) ?? null), from);
 }
 
-/** Each is told once: who does not hear it learns it from the answer to his next request. */
+/** Notifies each expired terminal once. A terminal that misses the URQ finds out from the response to its next request. */
 function expire(server: Server): void {
   const { init, zone, socket, passwords } = server;
   for (const { id, signalAddress, rasAddress } of zone.expire(init.clock.nowMs())) {

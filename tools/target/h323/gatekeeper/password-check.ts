@@ -1,13 +1,13 @@
-// The gatekeeper's side of H.235.1: a message has to be signed with the password, be meant for us, bear about the right
-// time, and not have been here before. Messages are remembered whole, by a digest: time stamp and count do not tell
-// apart terminals that share a user.
+// The gatekeeper's side of H.235.1. A message must be signed with the password, be addressed to this gatekeeper, have a
+// current timestamp and not be a replay. Replays are detected by a digest of the whole message, because timestamp and
+// counter do not distinguish terminals that share a user.
 
 import { hash } from 'node:crypto';
 import type { CryptoH323Token } from '../../../../node/wire/h323/h225-common.ts';
 import { Signer, type SignerInit } from '../../../../node/wire/h323/h235-auth.ts';
 
 const SKEW_S_MAX = 300;
-/** So many of the latest are remembered at least, and twice as many at most. Older ones fail by their time stamp only. */
+/** The replay cache holds between this many and twice this many recent messages. Older replays are detected only by their timestamp. */
 const REMEMBERED = 100_000;
 
 export type Objection =
@@ -28,7 +28,7 @@ export class PasswordCheck {
     this.#wallMs = init.wallMs;
   }
 
-  /** Good until the next call. */
+  /** Returns a signer that is valid until the next call. */
   signerFor(endpointId: string | undefined): Signer {
     this.#signer.receiverId = endpointId;
     return this.#signer;
@@ -38,7 +38,7 @@ export class PasswordCheck {
     const token = this.#signer.verify(message, tokens);
     if (token === 'unsigned') return 'securityDenial';
     if (token === 'forged') return 'securityIntegrityFailed';
-    // Without discovery a terminal does not know our name yet.
+    // A terminal that skipped discovery does not know the gatekeeper's identifier yet.
     if (token.generalID !== undefined && token.generalID !== this.#signer.senderId) return 'securityWrongGeneralID';
     if (Math.abs((token.timeStamp ?? 0) - this.#wallMs() / 1000) > SKEW_S_MAX) return 'securityWrongSyncTime';
     const digest = hash('sha1', message, 'base64');

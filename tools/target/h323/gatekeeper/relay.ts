@@ -1,6 +1,6 @@
-// Gatekeeper-routed call signalling (H.323, 7.3.1): a connection whose Setup is that of an admitted call is joined to one of
-// our own to the callee. From then on bytes pass unread, at the pace of the slower side. H.245 on its own connection and
-// media go direct.
+// Gatekeeper-routed call signaling (H.323, 7.3.1). A connection whose Setup belongs to an admitted call is spliced to a
+// new connection to the callee, and bytes are then piped without parsing, with backpressure. Media and a separate H.245
+// connection bypass the relay.
 
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
@@ -14,12 +14,12 @@ import type { PasswordCheck } from './password-check.ts';
 import type { GatekeeperInit } from './types.ts';
 import type { Zone, ZoneCall } from './zone.ts';
 
-/** From a caller's connection until the callee's stands. */
+/** Time limit from the caller's connection until the connection to the callee is established. */
 const JOIN_MS = 10_000;
-/** What is kept of a caller until his Setup is whole. */
+/** Maximum number of bytes buffered until the caller's Setup is complete. */
 const OPENING_BYTES_MAX = 65_536;
 const BACKLOG = 4_096;
-/** Beyond those of admitted calls: connections that are being refused or closed. */
+/** Connections allowed beyond the admitted calls, for those being rejected or closed. */
 const SPARE_CONNECTIONS = 256;
 
 export interface Relay {
@@ -32,7 +32,7 @@ interface Exchange {
   readonly zone: Zone;
   readonly passwords: PasswordCheck | null;
   readonly sockets: Set<Socket>;
-  /** An admission is good for one connection, which also ends a call that leads back to the relay. */
+  /** An admission is valid for one connection, which also stops a call that loops back to the relay. */
   readonly relayed: WeakSet<ZoneCall>;
 }
 
@@ -60,7 +60,7 @@ export async function startRelay(init: GatekeeperInit, zone: Zone, passwords: Pa
 
 function track({ sockets }: Exchange, socket: Socket): Socket {
   sockets.add(socket);
-  // 'close' follows every error, and does what is to be done.
+  // Every error is followed by 'close', which does the cleanup.
   return socket.on('error', () => {}).on('close', () => sockets.delete(socket));
 }
 

@@ -1,25 +1,25 @@
-// The face of the target's gatekeeper, which `startGatekeeper` of gatekeeper.ts makes. It knows the bridge by its port
-// and by which aliases are rooms; everybody else has to register.
+// The interface of the target's gatekeeper (`startGatekeeper` in gatekeeper.ts). The bridge is known by its port and
+// its room aliases; all other terminals must register.
 
 import type { Alias, H323StackInit } from '../../../../node/h323/types.ts';
 
 export interface GatekeeperInit extends Pick<H323StackInit, 'clock' | 'wallMs' | 'network' | 'host'> {
-  /** UDP; 0 for any. */
+  /** The UDP port, or 0 for any. */
   readonly port: number;
-  /** Our address as this peer reaches it. */
+  /** Returns the local address at which this peer reaches the gatekeeper. */
   readonly localHost: (peerHost: string) => string;
   readonly bridgePort: number;
-  /** Asked of aliases that nobody has registered. */
+  /** Called for aliases that no terminal has registered. */
   readonly isRoom: (alias: Alias) => boolean;
-  /** Call signalling goes through a TCP port of the gatekeeper. */
+  /** Whether call signaling is routed through a TCP port of the gatekeeper. */
   readonly isRouted: boolean;
-  /** H.235.1, the same for every user. */
+  /** The H.235.1 password, shared by all users. */
   readonly password: string | null;
-  /** For all calls and both directions together. */
+  /** Total bandwidth of all calls in both directions. */
   readonly bitsPerSecondMax: number | null;
   readonly registrationsMax: number;
   readonly callsMax: number;
-  /** A request by its name ('RRQ'), a refusal by its reason ('duplicateAlias'), 'expired', 'malformed' or 'relayed'. */
+  /** Counts a request by name ('RRQ'), a rejection by reason ('duplicateAlias'), or 'expired', 'malformed' or 'relayed'. */
   readonly onCount: (kind: string) => void;
 }
 

@@ -1,6 +1,6 @@
-// The gatekeeper's books: who is registered under which aliases, which calls are admitted, and the bandwidth that they
-// hold. A call between two terminals is one call, and holds the larger of their two shares. Bandwidth is in the wire's
-// units. Who may be entered is decided in answers.ts.
+// The gatekeeper's state: registrations with their aliases, admitted calls and their bandwidth, in wire units. A call
+// between two terminals counts once and holds the larger of their two allocations. ras-handlers.ts decides what is
+// admitted.
 
 import { addressText } from '../../../../node/h323/addresses.ts';
 import type { Address, Alias } from '../../../../node/h323/types.ts';
@@ -8,7 +8,7 @@ import type { NetAddress } from '../../../../node/media/udp.ts';
 
 export interface Member {
   readonly id: string;
-  /** Where its RRQ came from. */
+  /** The source address of its RRQ. */
   readonly rasAddress: NetAddress;
   readonly signalAddress: Address;
   readonly aliases: readonly Alias[];
@@ -20,7 +20,7 @@ export interface ZoneCall {
   readonly id: string;
   readonly destination: Address;
   readonly shares: Map<Member, number>;
-  /** Without news of it, so that a lost DRQ holds nothing for ever. */
+  /** The call expires without status reports, so that a lost DRQ does not hold bandwidth forever. */
   expiresMs: number;
 }
 
@@ -28,7 +28,7 @@ const unitsOf = (call: ZoneCall | undefined): number => Math.max(0, ...(call?.sh
 
 export class Zone {
   readonly #members = new Map<string, Member>();
-  /** By text alone: a number may be registered as digits and dialled as a name. */
+  /** Keyed by text only, because a number may be registered as digits and dialed as a name. */
   readonly #byAlias = new Map<string, Member>();
   readonly #byAddress = new Map<string, Member>();
   readonly #calls = new Map<string, ZoneCall>();
@@ -43,7 +43,7 @@ export class Zone {
     return { registrations: this.#members.size, calls: this.#calls.size, units: this.#units };
   }
 
-  /** Nobody speaks for another: the identifier counts only from the address that registered. */
+  /** Returns a registration only if the request comes from its address, which prevents impersonation. */
   member(id: string | undefined, from: NetAddress): Member | undefined {
     const member = this.#members.get(id ?? '');
     return member?.rasAddress === from ? member : undefined;
@@ -74,7 +74,7 @@ export class Zone {
     for (const { text } of member.aliases) this.#byAlias.delete(text);
   }
 
-  /** The most that this call, or a new one, may hold. */
+  /** Returns the maximum bandwidth that this call, or a new one, may hold. */
   unitsFor(call: ZoneCall | undefined): number {
     return this.#unitsMax - this.#units + unitsOf(call);
   }
@@ -95,7 +95,7 @@ export class Zone {
     if (call.shares.size === 0) this.#calls.delete(call.id);
   }
 
-  /** Removes what has run out, and returns the members among it. */
+  /** Removes expired calls and registrations, and returns those registrations. */
   expire(nowMs: number): Member[] {
     for (const call of this.#calls.values()) {
       if (call.expiresMs <= nowMs) for (const member of call.shares.keys()) this.release(call, member);
