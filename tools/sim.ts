@@ -1,7 +1,7 @@
-// `npm run sim`: plays seeds of the whole-cluster simulator (tools/sim). `--seeds N [--from S]` plays N seeds from S
-// on, spread over `--jobs` threads, at most `--seconds` long; `--seed S` plays one, `--trace` with its full transcript.
-// On failure it prints the seed, the promise that was broken and the last lines of the transcript; the same seed always
-// fails in the same way. Exit 0 = all clean.
+// `npm run sim`: runs the deterministic whole-cluster simulator (tools/sim). `--seeds N [--from S]` runs N seeds
+// starting at S, on `--jobs` threads, for at most `--seconds`; `--seed S` runs one, with its full transcript if
+// `--trace` is given. A failure prints the seed, the violated guarantee and the end of the transcript, and the same
+// seed always fails in the same way. Exit code 0 means that all seeds passed.
 
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
@@ -18,7 +18,7 @@ const OPTIONS = {
   from: { type: 'string', default: '1' },
   seconds: { type: 'string', default: '3600' },
   jobs: { type: 'string', default: String(availableParallelism()) },
-  /** Stop after so many failures in one thread. */
+  /** Number of failures after which a thread stops. */
   failures: { type: 'string', default: '5' },
   seed: { type: 'string' },
   trace: { type: 'boolean', default: false },
@@ -38,7 +38,7 @@ const print = (text: string): void => {
   process.stdout.write(`${text}\n`);
 };
 
-/** What the arguments ask for, or what is wrong with them. */
+/** Returns the parsed options, or an error message. */
 function readArguments(args: readonly string[]): Wanted | string {
   try {
     const { values } = parseArgs({ args: [...args], options: OPTIONS });

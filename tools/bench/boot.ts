@@ -1,7 +1,7 @@
-// boot: from the order of a machine until its node has joined, with the user data that a launch sends to AWS, in a
-// container that boots Debian's own systemd and cloud-init (tools/lab/boot). In it are the boot, the program's way over
-// a line of this computer, its unpacking and the join; a vendor's own seconds before the boot are not. The baseline is
-// the same boot with user data that only says that it was reached. The middle of several boots, one after another.
+// boot: measures the time from launching an instance until its node has joined. It uses the user data that `launch`
+// sends to AWS, in a container that boots Debian's systemd and cloud-init. The time includes booting, downloading the
+// program over a local link, unpacking and joining, but not the provider's own delay before the boot. The baseline is
+// the same boot with user data that only signals that it ran, and the result is the median of several sequential boots.
 
 import { execFileSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -11,7 +11,7 @@ import { baseDebian, missingForBoots } from '../lab/boot/base.ts';
 import { inOwnNetwork } from '../lab/boot/own-network.ts';
 import type { BootTimes } from './boot/boots.ts';
 
-export const about = 'a machine that boots in a container, from its order to its node having joined; against the boot alone';
+export const about = 'time from launch until the node has joined, for an instance booted in a container, compared with the boot alone';
 
 const BOOTS = 5;
 const REACH_S = 15;

@@ -1,9 +1,10 @@
-// bundle-spread: how long until 20 machines have a bundle of 50 MB that lies on a seed whose line carries 10 MB/s, each
-// running the spread.py of a boot script on an address of its own; the baseline is the same for one machine, through
-// the same line, in the same run. A star needs 20 times as long, and 1 is the least that there can be. The line is a
-// relay before the seed with one token bucket for all connections, so reports and lists are paid for as well. Times are
-// from the start of the processes until the last has the whole file, checked by its hash. What peers send each other is
-// limited by this computer only.
+// bundle-spread: measures how long 20 machines take to fetch a 50 MB bundle from a seed with a 10 MB/s link. Each
+// machine is a process that runs the boot script's spread.py on a separate address. The baseline is one machine over
+// the same link, so a star topology would take 20 times as long, and a ratio of 1 is the optimum.
+//
+// The link is a relay in front of the seed with one token bucket for all connections, so control traffic counts too;
+// traffic between peers is not limited. Times run from process start until the last machine has the whole file,
+// verified by hash.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash, randomBytes } from 'node:crypto';
@@ -18,12 +19,12 @@ import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 
-export const about = 'a 50 MB bundle to 20 machines from a seed limited to 10 MB/s; against one machine by itself';
+export const about = 'time to distribute a 50 MB bundle to 20 machines from a seed limited to 10 MB/s, compared with one machine';
 
 const MACHINES = 20;
 const BUNDLE_BYTES = 50_000_000;
 const BYTES_PER_S = 10_000_000;
-/** What a line passes on at once; connections take turns. */
+/** Bytes that the link forwards per turn. Connections take turns. */
 const TURN_BYTES = 16 * 1024;
 const TOKEN = 'benchbenchbenchbench';
 const SCRIPT = fileURLToPath(new URL('../../bootstrap/spread.py', import.meta.url));
@@ -34,11 +35,11 @@ interface Line {
   close(): void;
 }
 
-/** A relay to the seed that sends at most so many bytes a second in all. */
+/** Starts a relay to the seed that sends at most BYTES_PER_S in total. */
 async function limitedLine(seedPort: number): Promise<Line> {
   const sockets = new Set<Socket>();
   let sent = 0;
-  /** When the line is free for the next turn. */
+  /** When the link is free for the next turn. */
   let freeMs = 0;
   const turn = (bytes: Buffer, to: Socket): Promise<void> => {
     const nowMs = monotonicNowMs();
@@ -85,7 +86,7 @@ async function startSeed(bundle: ProgramBundle, machines: number): Promise<Seed>
   return { server: server.value, line: await limitedLine(server.value.port) };
 }
 
-/** Resolves with the time when the machine had everything; rejects when it failed. */
+/** Resolves to the time at which the machine had the whole file, and rejects if it failed. */
 function machine({ server, line }: Seed, index: number, path: string, started: ChildProcess[]): Promise<number> {
   const url = `http://127.0.0.1:${line.port}${server.spread.path}`;
   const args = ['--seed', url, '--blocks', server.spread.blocksSha256, '--out', path, '--listen', `127.0.0.${index + 2}:4001`];
@@ -111,7 +112,8 @@ async function measure(bundle: ProgramBundle, machines: number, folder: string):
     const paths = Array.from({ length: machines }, (_, index) => join(folder, `${machines}-${index}`));
     const times = await Promise.all(paths.map((path, index) => machine(seed, index, path, started)));
     for (const path of paths)
-      if (createHash('sha256').update(readFileSync(path)).digest('hex') !== bundle.sha256) throw new Error(`${path} is another file`);
+      if (createHash('sha256').update(readFileSync(path)).digest('hex') !== bundle.sha256)
+        throw new Error(`${path} does not match the bundle`);
     const s = times.map((ms) => (ms - beganMs) / 1000).sort((one, other) => one - other);
     const copies = (seed.line.sentBytes() / bundle.sizeBytes).toFixed(2);
     const { blocks } = seed.server.counters();

@@ -1,6 +1,7 @@
-// burst-start: whether a healthy run passes when all its users start at once. 2,000 HTTP users with a think time of 500 ms
-// load nginx on the same machine for 15 s, with the default numbers of nodes and workers. The figure is the percentage of
-// runs that pass. The worst start lateness and event-loop stall are printed, because 250 ms of either taints a window.
+// burst-start: measures whether a healthy run passes when all its users start simultaneously. 2,000 HTTP users with a
+// think time of 500 ms load a local nginx for 15 s, with the default numbers of nodes and workers. The result is the
+// percentage of runs that pass. The worst start lateness and event loop stall are printed, because 250 ms of either
+// taints a window.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

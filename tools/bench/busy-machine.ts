@@ -1,7 +1,6 @@
-// busy-machine: whether a run survives a machine that has ten times as much to do as it can. Beside the swarm, ten
-// processes for each core compute for ever. Counted are runs that end because nobody was heard in time (exit 112); that
-// the run is marked as overloaded is right. The baseline is the same swarm as a seed and nodes that join, which vote,
-// as they must on machines of their own.
+// busy-machine: measures whether a local run survives on a machine that is overloaded tenfold, by ten busy-looping
+// processes per core. It counts the runs that end with lost quorum (exit 112); being marked as overloaded is correct.
+// The baseline is the same swarm started as a seed and joining nodes, which vote, as they must on separate machines.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { availableParallelism } from 'node:os';
@@ -12,10 +11,10 @@ import { startRecordingTarget } from './kit/recording-target.ts';
 import { type Started, type SwarmKit, ticketOf, withSwarmKit } from './kit/swarm-kit.ts';
 
 export const minutesMax = 90;
-export const about = 'local runs that end by an election while the machine has ten times its work; against nodes that vote';
+export const about = 'local runs that lose quorum on a tenfold overloaded machine, compared with nodes that vote';
 
 const RUNS = 20;
-/** So many swarms at once: on a machine as busy as this, one alone takes minutes. */
+/** Number of concurrent swarms. On such a busy machine, a single run takes minutes. */
 const AT_ONCE = 5;
 const NODES = 2;
 const BUSY_PER_CORE = 10;
@@ -31,7 +30,7 @@ groups:
     behavior: { baseUrl: '${url}', think: 500ms, requests: [{ name: list, url: /api/meetings }] }
 `;
 
-/** Ends with the benchmark, however that ends. */
+/** A busy loop that exits with the benchmark, however that ends. */
 const BUSY = `while (process.ppid === ${process.pid});`;
 
 const startBusy = (): ChildProcess[] =>
@@ -59,7 +58,7 @@ async function startJoined(kit: SwarmKit, path: string, name: string): Promise<S
   return seed;
 }
 
-/** The exit code that the summary names. */
+/** Returns the exit code that the summary shows. */
 async function endOf(started: Started): Promise<number> {
   await started.ended;
   const exit = /exit (\d+)/.exec(started.text())?.[1];
@@ -80,7 +79,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
           for (let first = 0; first < RUNS; first += AT_ONCE) {
             const names = Array.from({ length: AT_ONCE }, (_, index) => `${title}-${first + index}`);
             const ends = await Promise.all(names.map(async (name) => endOf(await start(kit, path, name))));
-            out(`  ${title}, ${first + 1} to ${first + AT_ONCE}: end with ${ends.join(', ')}`);
+            out(`  ${title}, ${first + 1} to ${first + AT_ONCE}: exit codes ${ends.join(', ')}`);
             lostRuns += ends.filter((end) => end === QUORUM_LOST).length;
           }
           return lostRuns;

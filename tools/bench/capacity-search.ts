@@ -1,6 +1,6 @@
-// capacity-search: how far the answer of `size` is from a capacity that is known. The embedded target serves so many
-// requests a second by waiting, not by computing, so that the figure does not depend on this machine. Each arrival makes
-// one request. Neither the doublings nor their halves meet the capacity.
+// capacity-search: measures how far the result of `size` is from a known capacity. The embedded target limits its
+// request rate by waiting instead of computing, so the result does not depend on this machine. Each arrival makes one
+// request. The capacity is chosen so that neither doubling nor bisection hits it exactly.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { startTarget } from '../target/target.ts';
 import { withSwarmKit } from './kit/swarm-kit.ts';
 
-export const about = 'distance of the capacity that `size` finds from the known one of the embedded target';
+export const about = 'error of the capacity that `size` finds, against the known capacity of the embedded target';
 
 const CAPACITY_RPS = 73;
 
@@ -28,7 +28,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
       return JSON.parse(readFileSync(join(runs, 'latest/size.json'), 'utf8'));
     });
     if (carries === null || limit?.outcome !== 'broke') throw new Error("the search did not find the target's limit");
-    out(`found ${carries.load} a second, of ${CAPACITY_RPS}`);
+    out(`found ${carries.load} per second; the actual capacity is ${CAPACITY_RPS}`);
     return { figure: 100 * Math.abs(carries.load / CAPACITY_RPS - 1), unit: '%', baseline: null, reach: 10, better: 'lower' };
   } finally {
     await target.stop();

@@ -1,6 +1,8 @@
-// Within a run: five minutes of p50, p95 and throughput in AR(1) noise, one of which steps by 20 %, up or down, at a random
-// second. Found means: the first change told is of that aspect and within 5 s. A false alarm is a run without a step of
-// which anything is told. The figure is that of the first noise. Over runs: 30 runs of 20 figures that scatter by 3 %.
+// change-points: measures the detection rate and false alarms of change point detection. Within a run, it generates
+// five minutes of p50, p95 and throughput with AR(1) noise, and steps one of them up or down by 20% at a random second.
+// The step is detected if the first reported change has the right aspect and is within 5 s, and any change reported in
+// a run without a step is a false alarm. The result is the detection rate for the first noise level; trends are tested
+// on 30 runs of 20 metrics with 3% noise.
 
 import { out } from '../../node/adapters/terminal.ts';
 import { createRng, type Rng } from '../../node/base/rng.ts';
@@ -8,7 +10,7 @@ import { type Course, courseOverRuns } from '../../node/report/trend/drift.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { changesIn, type GroupColumns, noiseOf } from './kit/planted-steps.ts';
 
-export const about = 'planted steps of 20 % that are found within 5 s in autocorrelated noise, and false alarms';
+export const about = 'injected steps of 20 % that are detected within 5 s in autocorrelated noise, and false alarms';
 
 type Noise = readonly [deviation: number, correlation: number];
 const NOISES: readonly Noise[] = [
@@ -67,11 +69,11 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     [RUNS - 1, 1.2],
   ] as const)
     out(
-      `trend: times ${factor} from run ${at + 1} of ${RUNS}: that run named in ${percent(() => buildsFound(rng, at, factor).includes(at))} %`,
+      `trend: step of ${factor}x at run ${at + 1} of ${RUNS}: that run identified in ${percent(() => buildsFound(rng, at, factor).includes(at))} %`,
     );
   for (const factor of [1.1, 1.2, 1.5]) {
     const found = percent(() => courseOf(rng, (run) => factor ** (run / (RUNS - 1))).drift !== null);
-    out(`trend: times ${factor} little by little over ${RUNS} runs: told as a drift in ${found} %`);
+    out(`trend: gradual change of ${factor}x over ${RUNS} runs: reported as a drift in ${found} %`);
   }
   out(`trend: false alarms in ${percent(() => Array.from({ length: FIGURES }, () => courseOf(rng, () => 1)).some(isTold))} % of histories`);
   return { figure, unit: '% found', baseline: null, reach: 90, better: 'higher' };

@@ -1,6 +1,6 @@
-// console-load: what five watchers cost the coordinator. A run of one node on this computer with --console: its process
-// is seed, coordinator and console in one, which is the worst case. Its CPU time is read from /proc while nobody
-// watches, and while five sockets take everything that a page takes; the figure is the difference, in cores.
+// console-load: measures the CPU cost to the coordinator of five console viewers. It runs one local node with
+// --console, so one process is seed, coordinator and console, which is the worst case. CPU time is read from /proc with
+// no viewers, and again while five sockets receive everything that a page does. The result is the difference, in cores.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { out } from '../../node/adapters/terminal.ts';
 import { createRuntimeClock, wait } from '../../node/runtime/runtime-clock.ts';
 import { type BenchOptions, type BenchResult, cpuSecondsOf } from '../bench-kit.ts';
 
-export const about = 'what five watchers of the console cost the coordinator, in cores, against the same run with none';
+export const about = 'CPU cost of five console viewers to the coordinator, in cores, compared with none';
 
 const WATCHERS = 5;
 const LINK_MS_MAX = 60_000;
@@ -76,7 +76,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     await wait(clock, 2000);
     const watched = await coresOver(pid, seconds);
     out(
-      `${WATCHERS} watchers took ${(watchers.bytes() / 1e6).toFixed(2)} MB; the coordinator took ${alone.toFixed(4)} cores alone and ${watched.toFixed(4)} with them`,
+      `${WATCHERS} viewers received ${(watchers.bytes() / 1e6).toFixed(2)} MB; the coordinator used ${alone.toFixed(4)} cores without them and ${watched.toFixed(4)} with them`,
     );
     watchers.close();
     return { figure: Math.max(0, watched - alone), unit: 'cores', baseline: alone, reach: 0.03, better: 'lower' };

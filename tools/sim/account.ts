@@ -1,6 +1,6 @@
-// The account that the final report is held against: by group and moment, how many endpoints the plan wanted, how many
-// really ran (on whatever node), and how many of these the report can know of, because their window was merged. In true
-// time, and from what the simulator saw; nothing here asks a node but for when the load began and ended.
+// Builds the ground truth against which the final report is checked. For each group and time step, it records how many
+// endpoints were planned, how many actually ran on any node, and how many of those appear in counted windows. It uses
+// true time and the simulator's own observations; only the start and end of the load come from a node.
 
 import { hasNumber } from '../../node/base/number-set.ts';
 import { toTrueMs } from './clock.ts';
@@ -10,31 +10,31 @@ import type { ShardRun, SimNode, World } from './world.ts';
 
 export const STEP_MS = 250;
 
-/** A window that a pause made longer tells only the level at its end: what ran before is not known. */
+/** A window that a pause has lengthened shows only the level at its end, so earlier load in it is unknown. */
 const PAUSED_MS = 1500;
 
 export interface GroupAccount {
   readonly group: string;
-  /** Endpoints of the group, and those that were ever started. */
+  /** The number of planned endpoints, and of those that ever started. */
   readonly planned: number;
   readonly everRan: number;
-  /** Endpoints each STEP_MS from T0 to the end of the load. */
+  /** Endpoint counts for each STEP_MS from T0 to the end of the load. */
   readonly wanted: Float64Array;
   readonly ran: Float64Array;
   readonly known: Float64Array;
-  /** Starts in merged windows; a shard that starts again counts again. */
+  /** Starts in counted windows. A shard that restarts counts again. */
   startsKnown: number;
 }
 
 export interface Account {
   readonly groups: readonly GroupAccount[];
-  /** Endpoints that went with their worker, in merged windows. */
+  /** Endpoints that were lost with their worker, in counted windows. */
   readonly tornOff: number;
-  /** A node stood still while its load ran. */
+  /** Whether a node was paused while its load ran. */
   readonly hasPause: boolean;
   /**
-   * Windows with load that were not merged. What a node recorded in the second in which it was killed has no number. A
-   * coordinator that was cut off may have begun by itself what the others began later: that is no load of their run.
+   * Windows with load that were not counted. The window that was open when a node was killed has no number. Load that
+   * an isolated coordinator started before the others is not part of their run.
    */
   readonly unknown: ReadonlyMap<SimNode, ReadonlySet<number>>;
 }
@@ -46,7 +46,7 @@ function add(levels: Float64Array, fromMs: number, toMs: number, count: number):
   for (let at = indexAt(fromMs, levels.length); at < to; at++) levels[at]! += count;
 }
 
-/** Numbers of the windows that hold some of it. */
+/** Returns the numbers of the windows that overlap a shard's run. */
 function windowsOf(world: World, node: SimNode, { beginMs, endMs }: ShardRun): number[] {
   const { windows } = node.ghost;
   const numbers: number[] = [];
@@ -59,7 +59,7 @@ function windowsOf(world: World, node: SimNode, { beginMs, endMs }: ShardRun): n
   return numbers;
 }
 
-/** T0 and the end of the load in true time, as the judging node knows them; null when no load was to run. */
+/** Returns T0 and the end of the load in true time, as the evaluating node knows them. Null if load never started. */
 export function loadSpan(judge: SimNode): { readonly t0Ms: number; readonly endMs: number } | null {
   const { chain, clock } = judge.state!;
   const drained = chain.decisions.find((entry) => entry.kind === 'phase' && entry.body.phase === 'draining');

@@ -1,16 +1,15 @@
-// The virtual clock: a binary heap of things to do, ordered by true time and, at equal times, by the order in which
-// they were asked for, so that a run is the same run every time. Nothing in the simulator waits; time jumps from one
-// item to the next. Items are never cancelled: whoever schedules one that may become void checks for itself when it is
-// called.
+// The simulator's event queue and virtual clock: a binary heap of actions ordered by true time, and by insertion order
+// at equal times, so that every run is reproducible. Nothing waits in real time; the clock jumps from one action to the
+// next. Actions cannot be canceled, so one that may become obsolete checks this when it runs.
 
 export interface Agenda {
-  /** True time in ms; the moment of the item that runs now. */
+  /** True time in milliseconds: the time of the running action. */
   readonly nowMs: number;
   readonly size: number;
-  /** Runs `run` at true time `atMs`, or now when that has passed. */
+  /** Schedules `run` for true time `atMs`, or for now if that has passed. */
   at(atMs: number, run: () => void): void;
   after(delayMs: number, run: () => void): void;
-  /** Runs the next item due at or before `untilMs`; false when there is none. */
+  /** Runs the next action that is due by `untilMs`. Returns false if there is none. */
   runNext(untilMs: number): boolean;
 }
 

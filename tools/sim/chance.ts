@@ -1,4 +1,4 @@
-// Drawing from a seeded generator: the few shapes the simulator needs, so that every draw reads as what it means.
+// The few random distributions that the simulator needs, on top of a seeded generator.
 
 import { createRng, hashInts, type Rng } from '../../node/base/rng.ts';
 
@@ -9,12 +9,12 @@ export interface Chance {
   between(low: number, high: number): number;
   /** Uniform integer in [low, high]. */
   whole(low: number, high: number): number;
-  /** Skewed towards `low` (square of a uniform): few large values among many small ones. */
+  /** Skewed toward `low` (the square of a uniform), so large values are rare. */
   mostlyLow(low: number, high: number): number;
   pick<T>(items: readonly T[]): T;
 }
 
-/** One independent stream per `purpose`, so that a new draw in one part does not change what all others draw. */
+/** Creates an independent stream per `purpose`, so that adding a draw in one component does not change the draws of others. */
 export function createChance(seed: number, purpose: number): Chance {
   const rng: Rng = createRng(hashInts(seed, purpose));
   const between = (low: number, high: number): number => low + rng.float() * (high - low);

@@ -1,5 +1,5 @@
-// A node's own clock: it starts anywhere and runs up to half a percent fast or slow. Every deadline of the core is in
-// such a clock, every judgement of the checkers in true time; this is the only place that converts.
+// A simulated node's clock, which has an arbitrary offset and runs up to 0.5% fast or slow. The core's deadlines use
+// node time and the checkers use true time; this module converts between them.
 
 export interface Clock {
   readonly offsetMs: number;
@@ -7,11 +7,11 @@ export interface Clock {
   readonly rate: number;
 }
 
-/** Node time at a true time, in whole microseconds, as a runtime would read it. */
+/** Returns the node time at a true time, rounded to microseconds as a runtime would read it. */
 export const toNodeMs = (clock: Clock, trueMs: number): number => Math.round((clock.offsetMs + trueMs * clock.rate) * 1000) / 1000;
 
-/** True time at which the node's clock shows `nodeMs`. */
+/** Returns the true time at which the node's clock shows `nodeMs`. */
 export const toTrueMs = (clock: Clock, nodeMs: number): number => (nodeMs - clock.offsetMs) / clock.rate;
 
-/** Clocks differ by at most this factor from true time; the checkers allow for it once per clock involved. */
+/** Maximum relative drift from true time. The checkers allow for it once per clock involved. */
 export const DRIFT_MAX = 0.005;

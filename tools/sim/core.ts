@@ -1,5 +1,5 @@
-// The one place where the simulator touches the code under test: everything it calls or reads of the core, as a record,
-// so that tests can put a wrapper in front of it and nothing else here depends on how the core keeps its state.
+// The simulator's single point of access to the code under test. The core's functions are collected in one record, so
+// that tests can wrap them and the rest of the simulator does not depend on the core's state layout.
 
 import { createNode, step } from '../../node/core/node.ts';
 import { coordinatorOf, entrySetDigest, isActing, ownersOf, phaseOf, viewDigest } from '../../node/core/view.ts';

@@ -1,22 +1,23 @@
-// What time, distance and work cost in a simulation that has a cost model (`SimSpec.costs`). The model leaves out TCP slow
-// start, idle work of libp2p, garbage collection, and the load itself, which runs in other processes.
+// The cost model for latency and CPU time in simulations that enable it (`SimSpec.costs`). It omits TCP slow start,
+// libp2p's idle work, garbage collection, and the load itself, which runs in other processes.
 
 import { createChance, PURPOSE } from './chance.ts';
 
 /**
- * Milliseconds of one thread. "Measured" is a whole seed (noise, yamux, codec, LevelDB, collector, run folder) that served
- * 200 real meshes on a quiet AMD EPYC core, with windows of a real SIP, WebRTC and HTTP run.
+ * CPU milliseconds on one thread. "Measured" values come from a complete seed node (Noise, yamux, codec, LevelDB,
+ * collector, run folder) serving 200 real meshes on an idle AMD EPYC core, with windows from a real SIP, WebRTC and
+ * HTTP run.
  */
 export const COST_MS = {
-  /** Measured: a status report and its acknowledgement take 0.5 ms together. */
+  /** Measured: a status report and its acknowledgment take 0.5 ms together. */
   receive: 0.3,
   send: 0.2,
-  /** Measured: a message with one window takes 1.6 ms and one with 30 takes 19 ms, so 0.5 ms a write and 0.6 ms a window. */
+  /** Measured: a message with one window takes 1.6 ms and one with 30 takes 19 ms, which gives 0.5 ms per write and 0.6 ms per window. */
   write: 0.5,
-  /** The 0.6 ms of a window are divided by estimate: 0.22 ms to decrypt and copy its 11.2 kB, and the rest to fold it. */
+  /** The 0.6 ms per window are split by estimate: 0.22 ms to decrypt and copy its 11.2 kB, and the rest to aggregate it. */
   kilobyte: 0.02,
   foldWindow: 0.38,
-  /** Measured: merging a window into a group, and folding a window of a merged group. */
+  /** Measured: merging a window into a group, and aggregating a window of a merged group. */
   mergeWindow: 0.25,
   foldMergedWindow: 0.07,
   /** Measured in a profile of 100 nodes: 0.15 ms for the signature of a new log entry and 0.1 ms in the core. */
@@ -34,11 +35,11 @@ export const WINDOW_BYTES = 11_200;
 /** Measured: the window that carries the sums of a merged group, and each other window of the group. */
 export const CARRIER_BYTES = 22_000;
 export const REMAINDER_BYTES = 700;
-/** Estimated: a window from before the start. Merging it costs less in proportion. */
+/** Estimated: a window from before the start. Merging it costs proportionally less. */
 export const IDLE_WINDOW_BYTES = 300;
 /** Assumed: 1 Gbit/s from each machine. */
 export const UPLINK_BYTES_PER_MS = 125_000;
-/** Counted from the protocols: TCP, the swarm key, noise, and the negotiation of the muxer and the first stream. */
+/** Counted from the protocols: TCP, the pre-shared key, Noise, and the negotiation of the muxer and the first stream. */
 export const HANDSHAKE_ROUND_TRIPS = 6;
 
 export const REGIONS = ['us-east', 'us-west', 'europe', 'india', 'australia', 'brazil'] as const;
@@ -56,14 +57,14 @@ const ROUND_TRIP_MS: readonly (readonly number[])[] = [
 export interface CostSpec {
   /** By node index: an index into REGIONS. */
   readonly regions: readonly number[];
-  /** How long a disk sync takes. Cloud disks were not measured. */
+  /** Duration of a disk sync. Cloud disks were not measured. */
   readonly syncMs: number;
 }
 
-/** The share of ordinary seeds that have a cost model. They are a little slower to play. */
+/** The fraction of ordinary seeds that use the cost model. They run a little slower. */
 const DRAWN_SHARE = 0.2;
 
-/** For an ordinary seed: its nodes in up to six regions, or nothing. */
+/** Draws the cost model of an ordinary seed: nodes in up to six regions, or no model. */
 export function drawCosts(seed: number, nodeCount: number): { costs?: CostSpec } {
   const chance = createChance(seed, PURPOSE.costs);
   if (!chance.yes(DRAWN_SHARE)) return {};

@@ -1,5 +1,5 @@
-// What a run exercised, counted: printed as the summary of `npm run sim`, so that "2000 seeds clean" can be told from
-// "2000 seeds in which nothing happened".
+// Counts what the simulations exercised. `npm run sim` prints the counts, which show whether 2,000 passing seeds
+// actually tested anything.
 
 export const COUNTED = [
   'steps',
@@ -42,7 +42,7 @@ export const COUNTED = [
 ] as const;
 export type Counted = (typeof COUNTED)[number];
 export type Counts = Record<Counted, number> & {
-  /** How nodes left, and why runs ended: name -> number. */
+  /** Counts by name of node exit statuses, and of run end reasons. */
   readonly exits: Record<string, number>;
   readonly endings: Record<string, number>;
 };

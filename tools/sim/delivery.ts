@@ -1,6 +1,6 @@
-// Runs the state machines of window delivery (node/delivery) on a simulated node, as node/runtime does: the sender in the
-// event loop, and the replica in the statistics thread. Payloads have only a size. Some small swarms merge too, so that
-// the random seeds cover the paths of large ones.
+// Runs the window delivery state machines (node/delivery) on a simulated node as node/runtime does: the sender in the
+// event loop, and the replica in the statistics thread. Payloads have only a size. Some small swarms also merge
+// windows, so that random seeds cover the code paths of large ones.
 
 import { addNumber } from '../../node/base/number-set.ts';
 import { isLargeSwarm } from '../../node/core/config.ts';
@@ -32,7 +32,7 @@ import { transmit } from './network.ts';
 import type { SimSpec } from './spec.ts';
 import { isUp, type SimNode, type World } from './world.ts';
 
-/** The author and the origin of the batches that stand for a pretended past. */
+/** The author and origin of the batches that represent a synthetic history. */
 export const HISTORY_AUTHOR = 'history';
 const MERGING_SEED_EVERY = 3;
 const ENVELOPE_BYTES = 100;
@@ -44,7 +44,7 @@ const PAYLOADS = {
   remainder: new Uint8Array(REMAINDER_BYTES),
 };
 
-/** No simulated node forges windows, so a proof only says which kind it is, and takes no time to check. */
+/** No simulated node forges windows, so a proof only indicates its kind and costs nothing to check. */
 export const SIGNED = new Uint8Array(0);
 const ENTRUSTED = new Uint8Array(0);
 const PROOFS: Proofs = {
@@ -53,14 +53,14 @@ const PROOFS: Proofs = {
   isBatchSigned: () => true,
 };
 
-/** Of one process. */
+/** The delivery state of one process. */
 export interface Delivery {
   readonly nextView: () => DeliveryView | null;
   readonly gate: Gate;
   readonly sender: SenderState;
   replica: ReplicaState | null;
   readonly tracker: StatusTracker;
-  /** Reports of the replica that the core has not stepped yet. */
+  /** Status reports from the replica that the core has not yet processed. */
   reportsWaiting: number;
   readonly timerAtMs: { sender: number; replica: number };
 }
@@ -70,7 +70,7 @@ export const isMerging = (spec: SimSpec): boolean =>
 
 const nowOf = (world: World, node: SimNode): number => toNodeMs(node.clock, world.agenda.nowMs);
 
-/** Runs `run` in the event loop of the present process, after `delayMs`. */
+/** Runs `run` in the event loop of the current process, after `delayMs`. */
 function inLoop(world: World, node: SimNode, delayMs: number, run: () => void): void {
   const { life } = node;
   world.agenda.after(delayMs, () => {
@@ -78,7 +78,7 @@ function inLoop(world: World, node: SimNode, delayMs: number, run: () => void): 
   });
 }
 
-/** One group for each region. */
+/** Merges windows into one group per region. */
 function merge(world: World, windows: readonly NodeWindow[]): (readonly NodeWindow[])[] {
   const { costs } = world.spec;
   if (costs === undefined) return [windows];
@@ -115,7 +115,7 @@ function openReplica(world: World, node: SimNode): void {
     merge: (windows) => merge(world, windows),
     proofs: PROOFS,
     isMember: (author) => state.facts.hellos.has(author),
-    // One author stands for all nodes in a pretended past, which is also longer than the manifest allows.
+    // In a synthetic history, one author represents all nodes, and the history is longer than the manifest allows.
     budgetBytes: () => (world.history ? Number.POSITIVE_INFINITY : windowBudgetBytes(state.chain.manifest)),
   };
   const replica = createReplica(config, nowOf(world, node));
@@ -191,7 +191,7 @@ export function runSender(world: World, node: SimNode, event: SenderEvent): void
   wake(world, node, 'sender', sender.wakeAtMs, () => runSender(world, node, { type: 'tick' }));
 }
 
-/** Adds the pretended windows of every node (history.ts), once the last of their batches counts. */
+/** Adds the synthetic windows of every node (history.ts) once their last batch is counted. */
 function countHistory({ history }: World, { disk, delivery }: SimNode): void {
   for (const [author, range] of history?.ranges ?? []) {
     for (const byNode of [disk.stored, disk.counted, delivery!.replica!.held]) addRange(numbersOf(byNode, author), range);
@@ -216,7 +216,7 @@ function foldMs({ history, spec }: World, group: WindowGroup): number {
 }
 
 function write(world: World, node: SimNode, batches: ReplicaEffects['write']): void {
-  // A crash before the sync may leave any beginning of the write.
+  // A crash before the sync may leave any prefix of the write.
   const early = world.chance.disk.whole(0, batches.length);
   for (const batch of batches.slice(0, early)) storeBatch(node.disk, batch);
   const groups = batches.flatMap((batch) => batch.groups);

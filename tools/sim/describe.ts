@@ -1,11 +1,11 @@
-// Events and effects in words, for transcripts: one line a step, short enough to read thirty of them.
+// Formats events and effects for transcripts, as one short line per step.
 
 import type { Effects, NodeEvent, Report, Start } from '../../node/core/events.ts';
 import type { Claim, Entry, Gossip, Message } from '../../node/core/messages.ts';
 
 const claimText = (claim: Claim): string => `${claim.shard}.${claim.epoch}`;
 
-/** At most six of many. */
+/** Lists at most six claims. */
 function claimsText(claims: readonly Claim[]): string {
   const shown = claims.slice(0, 6).map(claimText).join(' ');
   return claims.length > 6 ? `${shown} +${claims.length - 6}` : shown;

@@ -1,6 +1,6 @@
-// A node's modelled disk. Own entries and windows are synced and survive every crash; entries of others are written
-// some time and a crash may lose the latest of them, which is all that the core's contract (events.ts, `keep`) allows
-// to be lost.
+// Models a node's disk. Local entries and windows are synced and survive every crash. Other nodes' entries are written
+// without a sync, so a crash may lose the latest ones, which is the only loss that the core's contract allows (`keep`
+// in events.ts).
 
 import { addNumber, createNumberSet, type NumberSet } from '../../node/base/number-set.ts';
 import type { Restored } from '../../node/core/events.ts';
@@ -16,17 +16,17 @@ interface Kept {
 export interface Disk {
   readonly own: Entry[];
   kept: Kept[];
-  /** Highest number in the node's own spool. */
+  /** Highest window number in the node's spool. */
   windowLast: number;
-  /** The batch log in the order of the file, and by origin. */
+  /** The batch log, in file order and by origin. */
   readonly batches: Batch[];
   readonly byOrigin: Map<Origin, Batch[]>;
-  /** By author: the windows in the batch log, and those that the present process has folded into the run's series. */
+  /** By author: the windows in the batch log, and those that the current process has aggregated. */
   readonly stored: Map<NodeId, NumberSet>;
   readonly counted: Map<NodeId, NumberSet>;
 }
 
-/** How long a write of `keep` may stay in memory; older ones are safe. */
+/** How long an unsynced write may stay in memory. Older ones are durable. */
 const UNSYNCED_MS = 3000;
 
 export const createDisk = (): Disk => ({
@@ -62,12 +62,12 @@ export function storeBatch(disk: Disk, batch: Batch): void {
   for (const group of batch.groups) for (const { node, frame } of group) addNumber(numbersOf(disk.stored, node), frame.number);
 }
 
-/** The numbers of the windows of `node` that are in the report of the node with this disk. */
+/** Yields the numbers of the windows of `node` that are in the report of the node with this disk. */
 export function* countedNumbers({ counted }: Disk, node: NodeId): Generator<number> {
   for (const { first, last } of counted.get(node)?.intervals ?? []) for (let number = first; number <= last; number++) yield number;
 }
 
-/** Loses a random tail of what was not synced yet. */
+/** Drops a random suffix of the unsynced entries. */
 export function loseUnsynced(disk: Disk, nowMs: number, chance: Chance): number {
   let safe = disk.kept.length;
   while (safe > 0 && disk.kept[safe - 1]!.atMs > nowMs - UNSYNCED_MS) safe -= 1;

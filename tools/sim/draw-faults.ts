@@ -1,6 +1,5 @@
-// The fault script of a seed: what strikes, when, whom and for how long. Weights favour what breaks protocols in
-// practice (partitions, pauses, crashes at the coordinator); things that merely end a run early are rare, or few runs
-// would get far.
+// Draws the fault schedule of a seed: kind, time, target and duration. The weights favor faults that break protocols in
+// practice (partitions, pauses, coordinator crashes). Faults that simply end a run are rare, so that most runs get far.
 
 import { type Chance, createChance, PURPOSE } from './chance.ts';
 import type { FaultKind, FaultSpec } from './spec.ts';
@@ -15,8 +14,8 @@ interface FaultShape {
 const NONE = [0, 0] as const;
 
 /**
- * `amount`: share of nodes on one side; sync delay in ms; loss share; factor of a scale order ... by kind, see
- * faults.ts.
+ * The meaning of `amount` depends on the kind: the fraction of nodes on one side, sync delay in ms, loss rate or scale
+ * factor (see faults.ts).
  */
 const SHAPES: readonly FaultShape[] = [
   { kind: 'partition', weight: 10, durationMs: [300, 25_000], amount: [0.05, 0.6] },
@@ -40,7 +39,7 @@ const SHAPES: readonly FaultShape[] = [
 
 const HARMLESS_KINDS: ReadonlySet<FaultKind> = new Set(['collect-garbage', 'forged-order', 'intruder', 'clock-jumped']);
 export const ALL: readonly FaultShape[] = SHAPES;
-/** A run with these faults only must end as one without. */
+/** A run with only these faults must end like one without faults. */
 export const HARMLESS: readonly FaultShape[] = SHAPES.filter((shape) => HARMLESS_KINDS.has(shape.kind));
 
 function drawShape(chance: Chance, shapes: readonly FaultShape[]): FaultShape {
@@ -55,10 +54,7 @@ function drawShape(chance: Chance, shapes: readonly FaultShape[]): FaultShape {
   return shapes[0]!;
 }
 
-/**
- * From a stream of its own, so that seeds noted before these faults existed still draw what they drew; later additions
- * should do the same.
- */
+/** Uses a separate random stream, so that recorded seeds keep drawing the same other faults. New fault kinds should do the same. */
 function drawWorkerCrashes(seed: number, nodeCount: number, healMs: number): FaultSpec[] {
   const chance = createChance(seed, PURPOSE.workerFaults);
   const count = chance.yes(0.25) ? chance.whole(1, 3) : 0;
@@ -74,9 +70,7 @@ function drawWorkerCrashes(seed: number, nodeCount: number, healMs: number): Fau
   );
 }
 
-/**
- * From a stream of its own too. A vendor takes several machines of one kind back at once, so they come close together.
- */
+/** Also uses a separate stream. A provider reclaims several instances of one type together, so the notices are close in time. */
 function drawSpotNotices(seed: number, nodeCount: number, healMs: number): FaultSpec[] {
   const chance = createChance(seed, PURPOSE.spotNotices);
   const count = chance.yes(0.15) ? chance.whole(1, 2) : 0;

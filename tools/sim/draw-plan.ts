@@ -1,5 +1,5 @@
-// A random plan: some meeting shards, then stripes of endpoint groups with start and stop times, costs, types and
-// constraints. It need not come from a scenario; it only has to obey the contract of plan-types.ts.
+// Draws a random plan: some meeting shards, then stripes of endpoint groups with start and stop times, costs, types and
+// constraints. It does not come from a scenario, and only has to satisfy the contract of plan-types.ts.
 
 import { hashInts } from '../../node/base/rng.ts';
 import type { Plan, Shard } from '../../node/plan/plan-types.ts';

@@ -1,5 +1,5 @@
-// Varies a drawn seed so that it exercises the committee and the start: other coordinator timeouts, nodes that may not vote,
-// a minimum of nodes, the protocol of large swarms, and one of three scripts whose outcome is known in advance.
+// Varies a drawn spec to exercise the committee and the start: other coordinator timeouts, non-voting nodes, a minimum
+// node count, the large-swarm protocol, and one of three fault schedules with a known outcome.
 
 import { COORDINATOR_TIMEOUT_MS, timingFor } from '../../node/core/config.ts';
 import { type Chance, createChance, PURPOSE } from './chance.ts';
@@ -7,11 +7,11 @@ import { drawCosts } from './costs.ts';
 import { ALL, drawFaults } from './draw-faults.ts';
 import { type FaultKind, type FaultSpec, founderOf, type NodeSpec, type SimSpec, type Target } from './spec.ts';
 
-/** Every node has joined, and the committee is in place, by this time in a seed without faults. */
+/** In a seed without faults, every node has joined and the committee is in place by this time. */
 const FORMED_MS = 20_000;
 /** The default would keep a coordinator ticking for ten minutes in every seed that loses its observer. */
 const OBSERVER_WAIT_MS = 40_000;
-/** With more expected nodes than 50, a swarm of any size speaks the protocol of large swarms. */
+/** With more than 50 expected nodes, a swarm of any actual size uses the large-swarm protocol. */
 const LARGE_EXPECT_NODES = 60;
 
 const fault = (kind: FaultKind, atMs: number, target: Target, durationMs: number): FaultSpec => ({
@@ -24,7 +24,7 @@ const fault = (kind: FaultKind, atMs: number, target: Target, durationMs: number
 
 function withTiming(chance: Chance, spec: SimSpec): SimSpec {
   const { min, default: usual } = COORDINATOR_TIMEOUT_MS;
-  // Short timeouts let leases run out within the faults of a short run.
+  // Short timeouts let leases expire during the faults of a short run.
   const coordinatorTimeoutMs = chance.yes(0.5) ? usual : Math.round(chance.mostlyLow(min, 1.5 * usual));
   const timing = { ...timingFor({ expectNodes: spec.expectNodes, coordinatorTimeoutMs }), observerWaitMs: OBSERVER_WAIT_MS };
   return { ...spec, timing };
@@ -41,7 +41,7 @@ function withSpares(chance: Chance, spec: SimSpec): SimSpec {
   return { ...spec, nodes: spec.nodes.map((node) => (isSpare(node) ? { ...node, voter: false } : node)) };
 }
 
-/** The founder hands over to dedicated voters. In a seed without other faults it is then away for up to a minute. */
+/** The founder hands over to dedicated voters. In a seed without other faults, it then disconnects for up to a minute. */
 function withObserver(chance: Chance, spec: SimSpec): SimSpec {
   const first = spec.nodes[0]!;
   const nodes = [...spec.nodes];
@@ -59,7 +59,7 @@ function withObserver(chance: Chance, spec: SimSpec): SimSpec {
   return { ...observed, faults: [away], healMs: away.atMs + away.durationMs, isFaultFree: false };
 }
 
-/** The coordinator is paused or cut off for at most the coordinator timeout, which must cost nothing. */
+/** The coordinator is paused or isolated for at most the coordinator timeout, which must have no effect on the run. */
 function withStall(chance: Chance, spec: SimSpec): SimSpec {
   const durationMs = spec.timing.coordinatorTimeoutMs * (chance.yes(0.3) ? 1 : chance.between(0.1, 1));
   const atMs = chance.between(2000, 10_000 + spec.plan.durationMs);
@@ -68,7 +68,7 @@ function withStall(chance: Chance, spec: SimSpec): SimSpec {
   return { ...spec, manifest, faults: [stall], healMs: stall.atMs + stall.durationMs, isFaultFree: false };
 }
 
-/** Each original node is lost in turn, after its replacement has joined. The first goes last, because joiners dial it. */
+/** Each original node is lost in turn, after its replacement has joined. The first node is lost last, because joiners dial it. */
 function withTurnover(chance: Chance, spec: SimSpec): SimSpec {
   const { ownerLeaseMs, leaseMs } = spec.timing;
   // A successor must be elected, find a voter silent for an owner lease, and replace it.

@@ -1,6 +1,6 @@
-// From a seed to a SimSpec: cluster size, clocks, machines, network, manifest and misfortunes. Wide rather than
-// realistic: two nodes as well as thirty, missing machines, uneven machines, tight deadlines, each in a small share of
-// the seeds.
+// Derives a SimSpec from a seed: cluster size, clocks, machines, network, manifest and failures. The ranges favor
+// coverage over realism: from two to thirty nodes, with missing machines, uneven machines and tight deadlines in a
+// small fraction of seeds.
 
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
 import type { Manifest, NodeLossPolicy } from '../../node/core/messages.ts';
@@ -57,7 +57,7 @@ function drawNode(chance: Chance, index: number, id: string, role: Role, bornMs:
   };
 }
 
-/** Witnesses come last by index, so that load nodes 0 and 1, which can run everything everywhere, always exist. */
+/** Witnesses get later indexes, so that load nodes 0 and 1, which can run any shard, always exist. */
 function drawNodes(chance: Chance, plan: Plan, sizes: Sizes, isFaultFree: boolean): NodeSpec[] {
   const capacity = isFaultFree || !chance.yes(0.03) ? drawCapacity(chance, plan, sizes.loadNodes) * (sizes.loadNodes < 5 ? 3 : 1) : 10;
   const nodes: NodeSpec[] = [];
@@ -111,7 +111,7 @@ function drawManifest(chance: Chance, seed: number, plan: Plan, isFaultFree: boo
 
 export const drawSpec = (seed: number): SimSpec => withVariants(drawPlainSpec(seed));
 
-/** With the default timing, every node able to vote, and no cost model. */
+/** Draws a spec with the default timing, every node eligible to vote, and no cost model. */
 export function drawPlainSpec(seed: number): SimSpec {
   const chance = createChance(seed, PURPOSE.draw);
   const isFaultFree = chance.yes(0.2);

@@ -1,24 +1,24 @@
-// The processor time of a simulated node. Its event loop and its statistics thread each do one thing at a time, so work
-// waits for the work before it. A simulation without a cost model charges nothing, and neither of them is ever busy.
+// Models the CPU time of a simulated node. Its event loop and its statistics thread each run one job at a time, so work
+// queues behind earlier work. Without a cost model nothing is charged, and neither is ever busy.
 
 import type { Effects, NodeEvent } from '../../node/core/events.ts';
 import { COST_MS } from './costs.ts';
 import { isUp, type SimNode, type World } from './world.ts';
 
-/** Work for the event loop that is not an event of the core, such as a handshake or bytes that arrived. */
+/** Event loop work that is not a core event, such as a handshake or received bytes. */
 export interface Job {
   readonly type: 'job';
   readonly costMs: number;
   readonly run: () => void;
-  /** A message to the core from a node that does not vote, which waits behind everything else (node/runtime/inbox.ts). */
+  /** Set for a core message from a non-voter, which waits behind all other work (node/runtime/inbox.ts). */
   readonly isLowPriority?: boolean;
 }
 export type Work = NodeEvent | Job;
 
-/** The messages of low priority. As in node/runtime/loop.ts, they get TURN_MS whenever the sockets have been read. */
+/** The low-priority messages. As in the real node loop, they get TURN_MS after each pass over the sockets. */
 export interface Backlog {
   readonly jobs: Job[];
-  /** The work in the inbox that comes before the next turn. */
+  /** Number of inbox items to process before the next low-priority turn. */
   workBefore: number;
   turnEndsMs: number | null;
 }
@@ -29,7 +29,7 @@ export const createBacklog = (): Backlog => ({ jobs: [], workBefore: 0, turnEnds
 
 export const hasWork = ({ inbox, backlog }: SimNode): boolean => inbox.length > 0 || backlog.jobs.length > 0;
 
-/** The node must have work. */
+/** Takes the next work item. The node must have one. */
 export function takeWork({ inbox, backlog }: SimNode, nowMs: number): Work {
   if (backlog.jobs.length === 0) return inbox.shift()!;
   if (backlog.turnEndsMs !== null && nowMs >= backlog.turnEndsMs) [backlog.workBefore, backlog.turnEndsMs] = [inbox.length, null];
@@ -43,16 +43,16 @@ export function takeWork({ inbox, backlog }: SimNode, nowMs: number): Work {
 }
 
 export interface Thread {
-  /** True time at which it has finished all work that it has begun. */
+  /** True time at which the thread finishes all work that it has begun. */
   freeMs: number;
-  /** Total time that it worked or waited for a sync. */
+  /** Total time spent working or waiting for a sync. */
   busyMs: number;
 }
 
 export interface Usage {
   readonly loop: Thread;
   readonly statistics: Thread;
-  /** True time at which the last byte that was handed to the network has left. */
+  /** True time at which the last byte given to the network has been sent. */
   uplinkFreeMs: number;
   sentBytes: number;
 }
@@ -69,10 +69,10 @@ export function occupy(world: World, thread: Thread, costMs: number): void {
   thread.busyMs += costMs;
 }
 
-/** What a step costs beyond receiving its event and sending its messages. */
+/** Returns the cost of a step, excluding receiving its event and sending its messages. */
 export const stepCostMs = (effects: Effects): number => (effects.keep.length + effects.persist.length) * COST_MS.entry;
 
-/** How long the next sync of the node's disk takes. */
+/** Returns the duration of the next sync of the node's disk. */
 export function syncTimeMs(world: World, node: SimNode): number {
   const { disk } = world.chance;
   const isSlow = !world.isHealed && world.agenda.nowMs < node.slowDiskUntilMs;

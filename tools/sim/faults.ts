@@ -1,6 +1,6 @@
-// Carries out the fault script: each fault strikes at its time and, where it lasts, ends by itself or at the heal,
-// whichever comes first. `heal` ends everything at once: links whole, disks fast, paused nodes resumed, crashed ones
-// that were to come back, back.
+// Injects the faults of a schedule. Each fault starts at its time and, if it has a duration, ends after it or at the
+// heal, whichever is first. `heal` ends all faults: links are restored, disks are fast again, paused nodes resume, and
+// crashed nodes that are meant to return restart.
 
 import { unreachable } from '../../node/base/assert.ts';
 import { signOrder } from './authority.ts';
@@ -11,7 +11,7 @@ import type { FaultSpec } from './spec.ts';
 import { crashWorkers } from './workers.ts';
 import { isUp, type SimNode, type World } from './world.ts';
 
-/** A broken connection is noticed within this time (keep-alive); the longest paused process keeps its connections. */
+/** A broken connection is detected within this time (keep-alive). A paused process keeps its connections for any duration. */
 const NOTICE_MS = 9000;
 
 function targetOf(world: World, fault: FaultSpec): SimNode {
@@ -23,10 +23,7 @@ function targetOf(world: World, fault: FaultSpec): SimNode {
   return acting ?? world.nodes[Math.floor(fault.atMs) % world.nodes.length]!;
 }
 
-/**
- * Blocks every pair (from, to) that `isCut` names, and breaks their links after a while; undone after the fault's
- * duration.
- */
+/** Blocks every (from, to) pair that `isCut` selects, and closes their connections after a delay. Reverted after the fault's duration. */
 function cut(world: World, fault: FaultSpec, isCut: (from: SimNode, to: SimNode) => boolean): void {
   const { network, nodes, agenda, chance } = world;
   const pairs: (readonly [SimNode, SimNode])[] = [];
@@ -81,8 +78,8 @@ function crash(world: World, fault: FaultSpec, target: SimNode): void {
 }
 
 /**
- * The machine goes after the notice's time, at the latest with the heal (no fault strikes later), whatever its node has
- * done until then.
+ * The instance is terminated when the notice expires, or at the heal at the latest (no fault occurs later), whether or
+ * not its node has left.
  */
 function spotNotice(world: World, fault: FaultSpec, target: SimNode): void {
   world.counts.spotNotices += 1;
@@ -90,7 +87,7 @@ function spotNotice(world: World, fault: FaultSpec, target: SimNode): void {
     type: 'signal',
     nowMs: 0,
     mode: 'leave',
-    why: { reason: 'its machine is taken back', graceMsMax: fault.amount },
+    why: { reason: 'its instance is being reclaimed', graceMsMax: fault.amount },
   });
   world.agenda.at(Math.min(world.agenda.nowMs + fault.durationMs, world.spec.healMs), () => {
     if (isUp(target)) crashNode(world, target, false);
@@ -179,7 +176,7 @@ export function strike(world: World, fault: FaultSpec): void {
   }
 }
 
-/** Faults end by themselves at healMs; what is left is to reconnect the mesh and let the operator try again. */
+/** Faults end automatically at healMs. This reconnects the mesh and lets the operator retry. */
 export function heal(world: World): void {
   world.isHealed = true;
   world.trace.note(world.agenda.nowMs, 'HEAL');
@@ -189,11 +186,11 @@ export function heal(world: World): void {
   const [first] = live;
   if (first === undefined) return;
   for (const node of live) if (node !== first && world.chance.nodes.yes(0.3)) connect(world, node, first);
-  // The operator does not know whether the first submission got through, and submits the same manifest again.
+  // The operator does not know whether the first submission arrived, and submits the same manifest again.
   submit(world, world.chance.nodes.pick(live));
 }
 
-/** Again a little later, elsewhere, when nobody answers. */
+/** Submits the manifest. If the node is down, retries shortly afterward at another node. */
 export function submit(world: World, node: SimNode): void {
   if (!isUp(node)) return world.agenda.after(500, () => submit(world, world.chance.nodes.pick(world.nodes)));
   node.hasBundle = true;

@@ -1,5 +1,5 @@
-// The report of a simulated run, made by the program's own code from what the judging node holds: its picture of the
-// log, the windows that it merged, and a scenario that expands to the seed's random plan.
+// Builds the report of a simulated run with the product's own code, from the evaluating node's log state and counted
+// windows, and from a scenario that expands to the seed's random plan.
 
 import type { Plan } from '../../node/plan/plan-types.ts';
 import type { ValidGroup, ValidScenario } from '../../node/plan/scenario-types.ts';
@@ -14,7 +14,7 @@ import { addRange } from './disk.ts';
 import { groupName, loadWindows, skipHistory } from './load-windows.ts';
 import type { SimNode, World } from './world.ts';
 
-/** Only what a plan's groups are to a report: how many endpoints, from when to when. */
+/** Builds a minimal scenario with only what a report needs: each group's endpoint count and time range. */
 export function scenarioOf(plan: Plan): ValidScenario {
   const groups = new Map<number, ValidGroup>();
   for (const { kind, groupIndex, type, startMs, stopMs, count, stripes } of plan.shards) {
@@ -45,14 +45,14 @@ function aggregateAt(world: World, judge: SimNode): Aggregate {
       for (let number = skipHistory(world, node, first); number <= last; number = skipHistory(world, node, number + 1))
         absorb(aggregate, id, windowOf(number));
     }
-    // Of the pretended windows, only the numbers that the judge has counted enter the report.
+    // Of the synthetic windows, only the numbers that the evaluator has counted enter the report.
     const numbers = aggregate.nodes.get(id)?.numbers;
     if (numbers !== undefined && world.history !== undefined) for (const range of intervals) addRange(numbers, range);
   }
   return aggregate;
 }
 
-/** What the coordinator would write now. */
+/** Returns the summary that the coordinator would write now. */
 export function finalReport(world: World, judge: SimNode, { reason, message, missing }: JudgeStart): Summary {
   const { plan, manifest } = world.spec;
   const run = { manifest, plan, scenario: scenarioOf(plan), bundle: { tags: {}, variables: {} }, types: [] } as unknown as LoadedRun;

@@ -1,6 +1,7 @@
-// Gossipsub under the cost model, with the settings of node/adapters/mesh/gossip.ts. A message travels hop by hop over a
-// mesh of about four peers a node, and waits in the event loop of each. Nodes that the mesh missed get it from the
-// announcements (IHAVE) of the next three heartbeats. A dead peer stays in the mesh until its connection is seen to close.
+// Models gossipsub under the cost model, with the settings of node/adapters/mesh/gossip.ts. A message travels hop by
+// hop over a mesh of about four peers per node, and queues in each node's event loop. Nodes that the mesh missed fetch
+// it after an IHAVE in one of the next three heartbeats. A dead peer stays in the mesh until its connection is seen to
+// close.
 
 import type { Gossip } from '../../node/core/messages.ts';
 import { COST_MS, type CostSpec, oneWayMs } from './costs.ts';
@@ -14,7 +15,7 @@ const D_HIGH = 8;
 const D_LAZY = 1;
 const HEARTBEAT_MS = 1000;
 const ANNOUNCED_HEARTBEATS = 3;
-/** The author, sequence number, key and signature. */
+/** Overhead of the author, sequence number, key and signature. */
 const SIGNED_BYTES = 150;
 
 /** The connections that a node believes it has, and those among them that carry gossip. */
@@ -39,7 +40,7 @@ export function removePeer(node: SimNode, peer: SimNode): void {
   remove(node.peers.mesh, peer);
 }
 
-/** Up to `count` connected peers outside the mesh, from a random place on. */
+/** Picks up to `count` connected peers outside the mesh, starting at a random position. */
 function pickOutside(world: World, node: SimNode, count: number, isWanted: (peer: SimNode) => boolean): SimNode[] {
   const { connected, mesh } = node.peers;
   const picked: SimNode[] = [];
@@ -52,7 +53,7 @@ function pickOutside(world: World, node: SimNode, count: number, isWanted: (peer
   return picked;
 }
 
-/** The heartbeat of all nodes: a node with too few mesh peers grafts those that have room. */
+/** The gossipsub heartbeat of all nodes: a node with too few mesh peers grafts peers that have room. */
 export function maintainMeshes(world: World): void {
   world.agenda.after(HEARTBEAT_MS, () => maintainMeshes(world));
   for (const node of world.nodes) {
@@ -96,7 +97,7 @@ function sendCopy(world: World, flood: Flood, from: SimNode, to: SimNode, waitMs
   });
 }
 
-/** Each node that lacks the message asks the first peer that announces it, which takes a round trip more. */
+/** Each node that lacks the message requests it from the first peer that announces it, which takes an extra round trip. */
 function announce(world: World, flood: Flood): void {
   const { announcementsLeft, arrivalMs } = flood;
   for (const node of world.nodes) {

@@ -1,6 +1,6 @@
-// Gives a running swarm a long past without simulating it: every node has closed that many more windows, and they are
-// wherever the protocol would have put them by now. The added windows take no time and hold no load.
-// The batch logs get one batch of the real size for each second, so a new voter needs as long to copy them as it would.
+// Gives a running swarm a long synthetic history without simulating it. Every node gains the given number of windows,
+// stored wherever the protocol would have put them by now. These windows have no duration and no load. The batch logs
+// get one realistically sized batch per second, so a new voter takes a realistic time to copy them.
 
 import type { NodeId } from '../../node/core/messages.ts';
 import type { Batch } from '../../node/delivery/messages.ts';
@@ -10,7 +10,7 @@ import { countGroups, HISTORY_AUTHOR, isMerging, runSender, SIGNED } from './del
 import { storeBatch } from './disk.ts';
 import type { World } from './world.ts';
 
-/** Each aggregator makes a carrier for some of the regions. */
+/** Each aggregator produces a carrier window for some of the regions. */
 const CARRIERS_PER_SECOND = 2 * REGIONS.length;
 
 export function addHistory(world: World, windows: number): void {

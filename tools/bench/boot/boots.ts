@@ -1,5 +1,5 @@
-// The boots that the benchmark `boot` counts, in a network namespace of their own. Arguments: the Debian to boot, and
-// how often. Prints one line of JSON.
+// Performs the boots that the `boot` benchmark measures, in a dedicated network namespace. The arguments are the Debian
+// image and the number of boots. Prints one line of JSON.
 
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';

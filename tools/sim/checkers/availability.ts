@@ -1,12 +1,13 @@
-// What a swarm must outlast (P4). Harmless faults, such as a coordinator that stalls within its timeout or an observer that
-// is away, stop no shard, and the observer gets the verdict. A swarm that loses its nodes one at a time replaces its voters and completes the run.
+// Checks availability (P4). Harmless faults, such as a coordinator that stalls within its timeout or a disconnected
+// observer, must stop no shard, and the observer must receive the verdict. A swarm that loses its nodes one at a time
+// must replace its voters and complete the run.
 
 import type { EndReason } from '../../../node/core/messages.ts';
 import { observerOf } from '../spec.ts';
 import type { SimNode, World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
 
-/** The time that an observer needs to connect again and catch up. */
+/** Time for an observer to reconnect and catch up. */
 const RETURN_MS = 15_000;
 
 export function checkAvailability({ spec, runs, nodes }: World): Checker {
@@ -19,7 +20,7 @@ export function checkAvailability({ spec, runs, nodes }: World): Checker {
       for (const entry of effects.persist) if (entry.kind === 'phase' && entry.body.phase === 'running') starters.push(node);
     },
     runEnds(node, { shard }) {
-      // A coordinator that was cut off as it decided the start has started alone, and starts again with the others.
+      // A coordinator that was isolated just as it decided the start has started alone, and restarts with the others.
       if (starters.length > 1 && starters[0] === node) return;
       if (spec.isHarmless && !runs[shard]!.at(-1)!.isFinished)
         alarm('P4', `shard ${shard} stopped early on ${node.id}, and all that happened was ${faults()}`);

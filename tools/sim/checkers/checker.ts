@@ -1,6 +1,6 @@
-// The contract of a checker: hooks that the simulator calls as things happen, each of which may raise the alarm of its
-// promise (P1 to P8 in node/README.md). Checkers judge by what they saw (the ghost record and true time), not by what a
-// node believes of itself.
+// The checker interface: hooks that the simulator calls as events happen, each of which can report a violation of its
+// guarantee (P1 to P8). Checkers rely on their own observations (ghost state and true time), not on a node's view of
+// itself.
 
 import type { Effects, NodeEvent, Start } from '../../../node/core/events.ts';
 import type { Claim, NodeId } from '../../../node/core/messages.ts';
@@ -8,7 +8,7 @@ import type { SimNode } from '../world.ts';
 
 export type PromiseName = 'P1' | 'P2' | 'P3' | 'P4' | 'P5' | 'P6' | 'P7';
 
-/** A promise was broken. `crash`: the core threw, which breaks all of them. */
+/** A violated guarantee. An exception from the core is reported separately as `crash`, and violates all of them. */
 export class SimAlarm extends Error {
   override readonly name = 'SimAlarm';
   readonly promise: PromiseName;
@@ -25,23 +25,23 @@ export function alarm(promise: PromiseName, message: string): never {
 export type JudgeStart = Extract<Start, { what: 'judge' }>;
 
 export interface Checkers {
-  /** Right after a step, before its effects are performed. */
+  /** Called right after a step, before its effects are performed. */
   afterStep(node: SimNode, event: NodeEvent, effects: Effects): void;
-  /** A node was created again from its disk. */
+  /** Called after a node was restored from its disk. */
   restarted(node: SimNode): void;
   runBegins(node: SimNode, claim: Claim): void;
   runEnds(node: SimNode, claim: Claim, isFinished: boolean): void;
-  /** `node` is about to tell `to` that it has stored its windows up to `upTo`. */
+  /** Called before `node` acknowledges to `to` that it has stored its windows up to `upTo`. */
   acknowledges(node: SimNode, to: NodeId, upTo: number): void;
   judges(node: SimNode, judge: JudgeStart): void;
-  /** Once a second of true time. */
+  /** Called once per second of true time. */
   audit(): void;
-  /** All nodes are gone. */
+  /** Called when all nodes have exited. */
   atEnd(): void;
 }
 export type Checker = Partial<Checkers>;
 
-/** One record that calls those that care, in the given order. */
+/** Combines checkers into one that calls each implemented hook in the given order. */
 export function combine(checkers: readonly Checker[]): Checkers {
   const having = <K extends keyof Checkers>(hook: K): Checkers[K][] =>
     checkers.flatMap((checker) => (checker[hook] === undefined ? [] : [checker[hook] as Checkers[K]]));

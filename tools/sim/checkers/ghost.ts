@@ -1,5 +1,5 @@
-// Keeps the ghost record of every node up to date by watching its events and effects, and the counts of what was
-// exercised. Runs before all checkers, raises no alarm itself.
+// Maintains each node's ghost state (the simulator's own record of the node) from its events and effects, and counts
+// what the run exercised. It runs before all checkers and reports no violations.
 
 import type { Effects, NodeEvent } from '../../../node/core/events.ts';
 import type { Entry } from '../../../node/core/messages.ts';

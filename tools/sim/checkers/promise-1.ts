@@ -1,7 +1,7 @@
-// P1, one coordinator: at most one node per term acts, no two act at the same true time, and nobody acts or decides
-// without a majority that acknowledged it within the lease. The acknowledgements are counted here from heartbeats and
-// campaigns as they were sent and from status reports, vote responses and votes as they arrived, all in true time; what the node
-// computed is not asked.
+// Checks P1 (one coordinator): at most one node acts per term, no two act at the same true time, and none acts or
+// decides without acknowledgments from a majority within the lease. The checker derives the acknowledgments in true
+// time, from the heartbeats and vote requests sent and the status reports and votes received, instead of trusting the
+// node's computation.
 
 import type { Effects, NodeEvent } from '../../../node/core/events.ts';
 import type { NodeId } from '../../../node/core/messages.ts';
@@ -9,14 +9,14 @@ import { DRIFT_MAX } from '../clock.ts';
 import { isUp, type SimNode, type World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
 
-/** What one node did in its newest term. */
+/** One node's activity in its latest term. */
 interface Term {
   term: number;
   /** True time at which the campaign for this term was first sent. */
   campaignMs: number;
-  /** True time by heartbeat number. */
+  /** True send time by heartbeat number. */
   readonly heartbeatMs: Map<number, number>;
-  /** By node index: true time of the newest own message that this node is known to have heard. */
+  /** By node index: the true send time of the latest message that the peer has acknowledged. */
   readonly heardMs: Float64Array;
 }
 
@@ -74,7 +74,7 @@ export function checkOneCoordinator(world: World): Checker {
         heard(node, entry.author, mine.campaignMs);
     }
   };
-  /** Which committee is in force is the one thing asked of the node. If it were wrong, two nodes would act at once. */
+  /** Only the committee in force is read from the node. If it were wrong, two nodes would act concurrently, which is also checked. */
   const mustHaveMajority = (node: SimNode, doing: string): void => {
     const { heardMs } = terms[node.index]!;
     const { voters, outgoing } = node.state!.chain.committee;

@@ -1,6 +1,6 @@
-// P2, convergence: nodes with the same set of entries have the same view, and once the links are healed all live nodes
-// come to hold the same set. Views are compared whenever two nodes happen to hold the same set, at a few moments of the
-// run and among all nodes that were there at the end, whatever they hold of it.
+// Checks P2 (convergence): nodes with the same set of entries have the same view, and after the network heals, all live
+// nodes reach the same set. Views are compared between nodes that hold the same set, periodically during the run and
+// again at the end.
 
 import type { NodeId } from '../../../node/core/messages.ts';
 import { toNodeMs } from '../clock.ts';
@@ -8,11 +8,11 @@ import { pairKey } from '../wan.ts';
 import type { SimNode, World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
 
-/** Computing a view digest costs more than a thousand steps, so views are compared this seldom. */
+/** Computing a view digest costs more than a thousand steps, so views are compared only at this interval. */
 const COMPARE_EVERY_S = 12;
 const COMPARED_MAX = 4;
 
-/** After a heal: links are dialled again, and two rounds of anti-entropy pass. */
+/** Time allowed after healing, for redialing and two rounds of anti-entropy. */
 const settleMs = (world: World): number => 3000 + 2 * world.spec.timing.syncIdleMs;
 
 function compareViews(world: World, nodes: readonly SimNode[]): void {
@@ -37,7 +37,7 @@ function compareViews(world: World, nodes: readonly SimNode[]): void {
 
 interface Snapshot {
   readonly atMs: number;
-  /** What each live node held: highest seq by author. */
+  /** The highest seq by author that each live node held. */
   readonly held: readonly { readonly node: SimNode; readonly life: number; readonly seqs: ReadonlyMap<NodeId, number> }[];
   readonly islandOf: ReturnType<typeof islandsOf>;
 }
@@ -50,11 +50,11 @@ function takeSnapshot(world: World): Snapshot {
   return { atMs: world.agenda.nowMs, held, islandOf: islandsOf(world) };
 }
 
-/** Left over of a run that is gone: nobody it knows is there any more, and it leaves within the grace period (P5). */
+/** A node whose run is over and whose peers have all gone. It exits within the grace period (P5). */
 const isOrphaned = (world: World, node: SimNode): boolean =>
   world.core.phaseOf(node.state!) !== 'forming' && world.agenda.nowMs - node.ghost.contactMs > 2 * world.spec.timing.leaseMs;
 
-/** Of those that are still there, whoever is connected, and was then, must hold what any of them held then. */
+/** Checks that remaining nodes that were connected then and are now hold every entry that any of them held at the snapshot. */
 function checkSnapshot(world: World, snapshot: Snapshot): void {
   const there = snapshot.held.filter(({ node, life }) => isListening(node) && node.life === life && !isOrphaned(world, node));
   const unions = new Map<string, Map<NodeId, number>>();
@@ -79,10 +79,7 @@ function checkSnapshot(world: World, snapshot: Snapshot): void {
   world.counts.converged += 1;
 }
 
-/**
- * By node index: the lowest index that it is connected with. Once the seeds have left, late joiners have no way to
- * meet.
- */
+/** Returns each node's connected component, as its lowest node index. Once the seeds have exited, late joiners cannot find each other. */
 function islandsOf(world: World): number[] {
   const { network, nodes } = world;
   const { links, opening, size } = network;
@@ -93,7 +90,7 @@ function islandsOf(world: World): number[] {
     const reached = [first];
     for (const a of reached) {
       for (let b = 0; b < size; b++) {
-        // Nothing passes while a handshake waits for its turn.
+        // Nothing is delivered while a handshake is queued.
         if (links[a * size + b] === 0 || island[b] !== -1 || opening.has(pairKey(world, nodes[a]!, nodes[b]!))) continue;
         island[b] = first;
         reached.push(b);
@@ -120,7 +117,7 @@ export function checkConvergence(world: World): Checker {
           other !== node && other.status === 'live' && world.core.isActing(other.state!, toNodeMs(other.clock, world.agenda.nowMs)),
       );
       if (acting !== undefined && node.bornMs <= world.spec.healMs)
-        alarm('P2', `${node.id} gave up long after the heal, and ${acting.id} leads`);
+        alarm('P2', `${node.id} gave up long after the heal, although ${acting.id} leads`);
     },
     audit() {
       audits += 1;

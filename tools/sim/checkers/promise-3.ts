@@ -1,5 +1,5 @@
-// P3, one owner: no shard's load runs on two nodes at the same true time, and a node runs only what it claimed in the
-// log. In a run without faults every shard is claimed exactly once.
+// Checks P3 (one owner): no shard runs on two nodes at the same true time, and a node runs only what it has claimed in
+// the log. In a run without faults, every shard is claimed exactly once.
 
 import type { Claim } from '../../../node/core/messages.ts';
 import type { SimNode, World } from '../world.ts';
@@ -7,7 +7,7 @@ import { alarm, type Checker } from './checker.ts';
 
 export function checkOneOwner(world: World): Checker {
   const running = new Map<number, { node: SimNode; claim: Claim }>();
-  /** `node shard.epoch` of every claim written; and how often each shard was claimed. */
+  /** The key `node shard.epoch` of every claim written, and the number of claims per shard. */
   const claimed = new Set<string>();
   const timesClaimed = new Map<number, number>();
   const keyOf = (node: SimNode, claim: Claim): string => `${node.id} ${claim.shard}.${claim.epoch}`;

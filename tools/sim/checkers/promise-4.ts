@@ -1,10 +1,10 @@
-// P4, exact load: a run does not start before every shard has an owner, and without faults each shard runs once, from
-// its start to its stop, on time. Whether the report tells what did not run is report.ts.
+// Checks P4 (exact load): a run does not start before every shard has an owner, and without faults each shard runs
+// exactly once, in full and on time. report.ts checks that the report shows any load that did not run.
 
 import type { World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
 
-/** Offset estimation errs by half the asymmetry of a round trip; clocks drift while a shard waits for its start. */
+/** Offset estimation is off by half the asymmetry of a round trip, and clocks drift while a shard waits for its start. */
 const START_ERROR_MS = 400;
 const START_ERROR_SHARE = 0.012;
 

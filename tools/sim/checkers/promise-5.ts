@@ -1,7 +1,7 @@
-// P5, nothing left behind: load stops within an owner's lease and stop time of the last acknowledged status report; a node
-// without a coordinator leaves within the grace period; a sealed run, the wall limit and the end of everything have
-// bounds; and workers do not outlive their node. All bounds are computed from Timing, in true time, plus drift and the
-// runtime's own delays.
+// Checks P5 (nothing left behind). Load must stop within the owner lease plus stop time of the last acknowledged status
+// report, and workers must not outlive their node. A node must exit in bounded time after it loses the coordinator,
+// after the seal, and after the time limit. All bounds are computed from Timing in true time, with allowance for drift
+// and runtime delays.
 
 import { WALL_LIMIT_MESSAGE } from '../../../node/core/guards.ts';
 import { hasQuorum } from '../../../node/core/quorum.ts';
@@ -11,17 +11,17 @@ import { runningCount } from '../workers.ts';
 import { isUp, type SimNode, type World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
 
-/** Ticks, syncs, draining: what the bounds allow beside the timers themselves. */
+/** Allowance for ticks, disk syncs and draining, on top of the timers. */
 const SLACK_MS = 4000;
 const WORKERS_DIE_MS = 150;
-/** After the heal: election, and the leases of earlier terms. */
+/** Time after healing for an election, and for the leases of earlier terms to expire. */
 const REUNITED_MS = 15_000;
 
 interface Bounds {
   readonly loadMs: number;
   readonly lonelyMs: number;
   readonly sealedMs: number;
-  /** Of who wrote the verdict, and waits for witnesses to fetch it. */
+  /** For the node that wrote the verdict, which waits for witnesses to fetch it. */
   readonly judgeMs: number;
   readonly wallMs: number;
   readonly formMs: number;
@@ -34,7 +34,7 @@ function boundsOf(world: World): Bounds {
   const observerWaitMs = observerOf(world.spec) === undefined ? 0 : timing.observerWaitMs;
   const windDownMs = timing.stopMs + plan.gracefulStopMs + timing.flushMs;
   return {
-    // P3 is exact about leases; here it only matters that load ends although nobody is there to stop it.
+    // P3 checks leases exactly. Here it only matters that load ends even if no node is left to stop it.
     loadMs: (timing.ownerLeaseMs + timing.stopMs) * drift + SLACK_MS,
     lonelyMs: (timing.graceMs + windDownMs) * drift + SLACK_MS,
     sealedMs: windDownMs * drift + SLACK_MS,
@@ -52,7 +52,7 @@ export function checkNothingLeft(world: World): Checker {
   const { agenda } = world;
   const observer = observerOf(world.spec);
   const judges = new Set<SimNode>();
-  /** Entries may lie there for long before the votes behind them come, and a seal may be void. */
+  /** Entries may arrive long before the votes that validate them, and a seal may be void. */
   const lastFormingMs = new Map<SimNode, number>();
   const lastPausedMs = new Map<SimNode, number>();
   const lastOpenMs = new Map<SimNode, number>();
@@ -62,35 +62,35 @@ export function checkNothingLeft(world: World): Checker {
   const checkUp = (node: SimNode): void => {
     const { ghost } = node;
     const nowMs = agenda.nowMs;
-    // A process that stood still does not count that time as silence.
+    // A paused process does not count that time as silence.
     if (node.status === 'paused') return void lastPausedMs.set(node, nowMs);
-    // Entries without the votes behind them leave a node forming; which bound holds is the one thing asked of the node
-    // itself.
+    // Entries without their votes leave a node forming, so the phase, which selects the bound, is the only value read
+    // from the node.
     const phase = world.core.phaseOf(node.state!);
-    // An observer costs nothing, so only the bound of the whole simulation holds for it until it has the verdict.
+    // An observer costs nothing, so until it has the verdict, only the bound of the whole simulation applies.
     if (node.spec === observer && phase !== 'sealed') return void lastOpenMs.set(node, nowMs);
     if (phase === 'forming') lastFormingMs.set(node, nowMs);
     if (phase !== 'sealed') lastOpenMs.set(node, nowMs);
     const aloneSinceMs = Math.max(ghost.contactMs, ghost.rosterMs, lastFormingMs.get(node) ?? 0, lastPausedMs.get(node) ?? 0);
-    // The writer of the verdict may wait alone for an observer, which may come back long after the last heartbeat. The bound
-    // of a sealed run holds for both.
+    // The node that wrote the verdict may wait alone for an observer, which may return long after the last heartbeat.
+    // The bound of a sealed run applies to both.
     const isHandingOver = phase === 'sealed' && (judges.has(node) || node.spec === observer);
     if (phase !== 'forming' && !isHandingOver && nowMs - aloneSinceMs > lonelyMsOf(node)) {
-      alarm('P5', `${node.id} is still there ${ago(nowMs - aloneSinceMs)} after it last heard a coordinator`);
+      alarm('P5', `${node.id} is still running ${ago(nowMs - aloneSinceMs)} after its last contact with a coordinator`);
     }
     if (phase === 'forming' && nowMs - node.bornMs > bounds.formMs && nowMs - ghost.contactMs > bounds.lonelyMs)
-      alarm('P5', `${node.id} is still there ${ago(nowMs - node.bornMs)} after its start, without a roster`);
+      alarm('P5', `${node.id} is still running ${ago(nowMs - node.bornMs)} after its start, without a roster`);
     const sealedMs = Math.max(ghost.sealedMs, node.bornMs, lastOpenMs.get(node) ?? 0);
     if (phase === 'sealed' && nowMs - sealedMs > (judges.has(node) ? bounds.judgeMs : bounds.sealedMs))
-      alarm('P5', `${node.id} is still there ${ago(nowMs - sealedMs)} after the run was sealed`);
-    // A swarm that is sealed while it forms has had no run, whatever void roster it saw: the two bounds above are its own.
+      alarm('P5', `${node.id} is still running ${ago(nowMs - sealedMs)} after the run was sealed`);
+    // A swarm that is sealed while forming has had no run, even if it saw a void roster. Only the two bounds above apply.
     const hasRun = phase !== 'forming' && lastFormingMs.get(node) !== (lastOpenMs.get(node) ?? -1);
     if (
       hasRun &&
       ghost.rosterMs >= 0 &&
       nowMs - ghost.manifestMs > bounds.wallMs + (judges.has(node) ? bounds.judgeMs - bounds.sealedMs : 0)
     )
-      alarm('P5', `${node.id} is still there ${ago(nowMs - ghost.manifestMs)} after the manifest`);
+      alarm('P5', `${node.id} is still running ${ago(nowMs - ghost.manifestMs)} after the manifest`);
   };
   const checkLoad = (node: SimNode): void => {
     if (node.life === 0 || runningCount(node.workers) === 0) return;
@@ -105,9 +105,9 @@ export function checkNothingLeft(world: World): Checker {
     if (nowMs - node.ghost.grantBaseMs > bounds.loadMs)
       alarm('P5', `load of ${node.id} runs ${ago(nowMs - node.ghost.grantBaseMs)} after its last acknowledged status report`);
   };
-  /** With a majority in touch again, nothing may keep the run from its verdict. */
+  /** Once a majority is connected again, the run must reach a verdict. */
   let mustSeal: boolean | null = null;
-  /** Counted on each node from when it first saw the manifest, so one that was cut off before the others leaves first. */
+  /** Each node counts the time limit from when it first saw the manifest, so one that was isolated earlier exits first. */
   let hasRunOut = false;
   let isSealed = false;
   const checkMajority = (): void => {
@@ -134,11 +134,11 @@ export function checkNothingLeft(world: World): Checker {
       }
       if (agenda.nowMs <= bounds.endMs) return;
       const left = world.nodes.filter(isUp).map((node) => node.id);
-      if (left.length > 0) alarm('P5', `${left.join(', ')} still there ${ago(agenda.nowMs - world.spec.healMs)} after the heal`);
+      if (left.length > 0) alarm('P5', `${left.join(', ')} still running ${ago(agenda.nowMs - world.spec.healMs)} after the heal`);
     },
     atEnd() {
       if (mustSeal === true && !isSealed && !hasRunOut)
-        alarm('P5', 'a majority was in touch after the heal, and the run ended without a verdict');
+        alarm('P5', 'a majority was connected after the heal, but the run ended without a verdict');
       for (const node of world.nodes)
         if (node.life > 0 && runningCount(node.workers) > 0) alarm('P5', `load of ${node.id} runs after all nodes are gone`);
     },

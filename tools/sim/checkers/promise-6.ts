@@ -1,7 +1,6 @@
-// P6, nothing lost: nobody acknowledges a window that is not on its disk; at judgement every window of every node is
-// either merged or listed as missing, never both; no window of a node that said `done` is missing; and what a lost node
-// had handed over is in, as long as a surviving voter has it. A node's last window closes after its last
-// load.
+// Checks P6 (nothing lost). No node acknowledges a window that is not on its disk, and a node's last window closes
+// after its last load. At evaluation, every window is either counted or listed as missing, never both. No window of a
+// node that appended `done` is missing, and a lost node's windows are counted if a surviving voter holds them.
 
 import { contiguousUpTo, hasNumber, holesUpTo } from '../../../node/base/number-set.ts';
 import type { MissingWindows } from '../../../node/core/events.ts';
@@ -12,7 +11,7 @@ import { numbersOf } from '../disk.ts';
 import { isUnheardOf, isUp, type SimNode, type World } from '../world.ts';
 import { alarm, type Checker } from './checker.ts';
 
-/** Holders of a lost node's windows that came back or were cut off this recently need not have delivered them yet. */
+/** A holder of a lost node's windows that restarted or was isolated within this time need not have delivered them yet. */
 const HANDOVER_MS = 12_000;
 
 const covers = (gaps: readonly MissingWindows[], number: number): boolean =>
@@ -22,13 +21,13 @@ const numbersIn = ({ first, last }: Range): number[] => Array.from({ length: las
 
 export function checkNothingLost(world: World): Checker {
   const { agenda } = world;
-  /** Nodes that ever claimed a shard: the windows of all others hold no load. */
+  /** Nodes that ever claimed a shard. The windows of all others contain no load. */
   const claimers = new Set<NodeId>();
 
-  /** Merged with a window that had counted by another path, so that only its author could supply it again. */
+  /** A window that was merged with one already counted by another path. Only its author could supply it again. */
   const isInRefusedGroup = (judge: SimNode, node: SimNode, number: number): boolean =>
     isMerging(world.spec) && hasNumber(numbersOf(judge.disk.stored, node.id), number);
-  /** Whether another voter that has been up and reachable for long enough holds it. */
+  /** Returns whether the window is held by another voter that has been up and reachable for long enough. */
   const isElsewhere = (judge: SimNode, node: SimNode, number: number): boolean => {
     if (!world.isHealed || agenda.nowMs - world.spec.healMs < HANDOVER_MS) return false;
     return world.nodes.some(
@@ -40,14 +39,14 @@ export function checkNothingLost(world: World): Checker {
         hasNumber(numbersOf(peer.disk.stored, node.id), number),
     );
   };
-  /** Up and led for long: whatever it recorded has had its time to arrive. */
+  /** A node that has been up and in contact with a coordinator for long enough that all its windows must have arrived. */
   const isSurvivor = (node: SimNode): boolean =>
     node.status === 'live' &&
     world.isHealed &&
     agenda.nowMs - world.spec.healMs > HANDOVER_MS + world.spec.timing.flushMs &&
     node.bornMs <= world.spec.healMs + 1 &&
     agenda.nowMs - node.ghost.contactMs < world.spec.timing.leaseMs;
-  /** What a node recorded after it had come back, and was given nothing, is missed by nobody. */
+  /** Windows that a node recorded after it returned and received no shards contain no load, and may be missing. */
   const hasLoad = (node: SimNode, number: number): boolean => {
     const openedMs = node.ghost.windows[number]?.openedMs ?? Number.POSITIVE_INFINITY;
     return world.runs.some((runs) => runs.some((run) => run.nodeIndex === node.index && run.endMs > openedMs));
@@ -55,9 +54,10 @@ export function checkNothingLost(world: World): Checker {
   const checkNode = (judge: SimNode, node: SimNode, gaps: readonly MissingWindows[]): void => {
     const merged = numbersOf(judge.disk.counted, node.id);
     const isDone = (judge.ghost.held.get(node.id) ?? 0) > 0 && node.ghost.doneMs >= 0 && isUp(node) && world.isHealed;
-    // Windows after `done` hold no load.
+    // Windows after `done` contain no load.
     const last = node.ghost.doneMs >= 0 ? node.ghost.doneWindowLast : node.disk.windowLast;
-    // A window that counts after the core decided to judge is in the report, which lists only the gaps that remain.
+    // A window that is counted after the core requested the evaluation is in the report, which lists only the remaining
+    // gaps.
     for (const { from, to } of judge.delivery?.reportsWaiting === 0 ? gaps : []) {
       const both = merged.intervals.find(({ first, last }) => last >= from && first <= (to ?? last));
       if (both !== undefined) alarm('P6', `window ${Math.max(both.first, from)} of ${node.id} is in the report and listed as missing`);

@@ -1,6 +1,6 @@
-// P7, only invited, as far as the core decides it: orders that the operator did not sign change nothing; every entry
-// that counts was sealed by the author it names; and what an author outside the roster writes gives it no shard, no
-// term and no say in the end.
+// Checks the core's part of P7 (only invited): commands without the operator's signature have no effect, and every
+// stored entry was sealed by its named author. An author outside the roster cannot obtain a shard, win a term, or end
+// the run.
 
 import type { EndReason } from '../../../node/core/messages.ts';
 import { verifyOrder } from '../authority.ts';
@@ -14,7 +14,7 @@ export function checkOnlyInvited(world: World): Checker {
   let audits = 0;
   let isSealedByMember = false;
   const checkReason = (reason: EndReason | null): void => {
-    if (reason === 'stopped' && world.orders.stops === 0) alarm('P7', 'the run was stopped, but the operator never ordered it');
+    if (reason === 'stopped' && world.orders.stops === 0) alarm('P7', 'the run was stopped, but the operator never sent a stop command');
   };
   return {
     afterStep(node, _event, effects) {
@@ -24,7 +24,7 @@ export function checkOnlyInvited(world: World): Checker {
           if (entry.body.phase === 'sealed') isSealedByMember = true;
         }
         if (ORDERS.has(entry.kind) && !verifyOrder(entry.body as Parameters<typeof verifyOrder>[0]))
-          alarm('P7', `${node.id} took an order that the operator did not sign`);
+          alarm('P7', `${node.id} accepted a command that the operator did not sign`);
       }
       for (const entry of effects.keep)
         if (!world.sealed.has(entry)) alarm('P7', `${node.id} keeps ${entry.author}#${entry.seq}, which its author never sealed`);
@@ -38,7 +38,7 @@ export function checkOnlyInvited(world: World): Checker {
     },
     atEnd() {
       if (world.spec.isHarmless && world.counts.judged === 0)
-        alarm('P7', `the run was never judged, and all that happened was ${world.spec.faults.map((fault) => fault.kind).join(', ')}`);
+        alarm('P7', `the run was never evaluated, and all that happened was ${world.spec.faults.map((fault) => fault.kind).join(', ')}`);
     },
     audit() {
       audits += 1;
@@ -55,7 +55,7 @@ export function checkOnlyInvited(world: World): Checker {
         for (const { owner } of owners)
           if (!world.nodeById.has(owner)) alarm('P7', `${node.id} sees a shard owned by the intruder ${owner}`);
         if (!isSealedByMember && world.core.phaseOf(node.state) === 'sealed')
-          alarm('P7', `${node.id} takes the run for sealed, but no member sealed it`);
+          alarm('P7', `${node.id} considers the run sealed, but no member sealed it`);
       }
     },
   };

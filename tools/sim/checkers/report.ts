@@ -1,7 +1,7 @@
-// The words of the final report (P4: a shortfall is never silent; P6: what is gone is shown). The report that the
-// program would write is held against the account of what ran: load that was away for longer than SILENT_MS has a reason
-// that names its group, nothing is called missing that ran, totals are what ran less the gaps, every window that is not
-// in is in a gap, and a run that delivered everything passes without a word.
+// Checks the final report against the ground truth (P4: a shortfall is never silent; P6: lost data is shown). Load that
+// was absent for longer than SILENT_MS needs a reason that names its group, and load that ran must not be reported as
+// missing. Totals must equal what ran minus the gaps, and every uncounted window must be in a gap. A run that delivered
+// everything must have no further reasons.
 
 import type { Summary } from '../../../node/report/summary-types.ts';
 import { type Account, accountOf, type GroupAccount, loadSpan, STEP_MS } from '../account.ts';
@@ -10,32 +10,33 @@ import { isUnheardOf, type SimNode, type World } from '../world.ts';
 import { alarm, type Checker, type JudgeStart } from './checker.ts';
 
 /**
- * Load that is away for longer is told, except about the beginning and end of its group's time. Three whole seconds must
- * show: a level holds for the second before it was told, and of a single endpoint parts of seconds are nothing.
+ * Load that is absent for longer must be reported, except near the start and end of its group. Three whole seconds must
+ * be affected, because a level applies to the second before it is reported, and fractions of a second of a single
+ * endpoint are ignored.
  */
 const SILENT_MS = 4000;
-/** Levels are told once a second by each node at a moment of its own, and the report forgives two seconds about a change. */
+/** Each node reports levels once per second at a different phase, and the report tolerates two seconds around a change. */
 const BLUR_MS = 3500;
-/** Of a group's endpoints, those that may never have run without a word. */
+/** The fraction of a group's endpoints that may fail to start without being reported. */
 const UNSTARTED_SHARE = 0.05;
 /** A shard that begins later than this did not run as planned. */
 const LATE_MS = 1000;
-/** A level is told for the second that ends with it, and seconds of nodes do not begin together. */
+/** A level applies to the second that ends with it, and the seconds of different nodes are not aligned. */
 const WINDOW_BLUR_MS = 2000;
-/** Reasons that tell of load that did not run. */
+/** Reason codes for load that did not run. */
 const MISSING_CODES: ReadonlySet<string> = new Set(['load-missing', 'some-load-missing', 'load-short', 'some-load-short']);
-/** What a run in which all was delivered may still say. */
+/** Reason codes that are allowed in a run that delivered everything. */
 const PLAIN_CODES: ReadonlySet<string> = new Set(['no-thresholds', 'teardown-failed', 'some-load-missing']);
 const MISSING_TEXT = /([\d.]+) % of the planned load of (\S+) \(up to [\d,]+ endpoints?, ([\d,]+) seconds?\)/g;
 /**
- * Simulated clocks drift 25 times as fast as the program allows for, and their windows leave gaps of up to a fifth of a
- * second: less than this many percent may come of that.
+ * Simulated clocks drift 25 times as fast as the program assumes, so their windows leave gaps of up to 0.2 s. That can
+ * explain a shortfall below this percentage.
  */
 const DRIFT_PERCENT = 1;
 
 const steps = (ms: number): number => Math.ceil(ms / STEP_MS);
 
-/** Longest time for which some endpoints were wanted, for a while already and for a while to come, and did not run. */
+/** Returns the longest time during which planned endpoints did not run, ignoring the edges of the group's schedule. */
 function awayMs({ wanted, ran }: GroupAccount): number {
   const edge = steps(BLUR_MS);
   let longest = 0;
@@ -48,7 +49,7 @@ function awayMs({ wanted, ran }: GroupAccount): number {
   return longest * STEP_MS;
 }
 
-/** Time about which the report cannot know that everything ran. */
+/** Returns the time for which the report cannot know that everything ran. */
 function doubtfulMs({ wanted, known }: GroupAccount): number {
   const blur = steps(WINDOW_BLUR_MS);
   let until = -1;
@@ -62,7 +63,7 @@ function doubtfulMs({ wanted, known }: GroupAccount): number {
   return count * STEP_MS;
 }
 
-/** What the reasons say was not run. */
+/** Extracts the missing load from the verdict's reasons. */
 function missingTold({ reasons }: Summary['verdict']): { group: string; seconds: number }[] {
   const text = reasons.map(({ message }) => message).join('\n');
   return [...text.matchAll(MISSING_TEXT)]
@@ -77,15 +78,15 @@ function checkMissing({ run, verdict }: Summary, { groups }: Account): void {
   for (const account of groups) {
     const { group } = account;
     const ms = awayMs(account);
-    if (ms > SILENT_MS && !isTold(group)) alarm('P4', `load of ${group} was away for ${ms} ms, and no reason names it`);
+    if (ms > SILENT_MS && !isTold(group)) alarm('P4', `load of ${group} was absent for ${ms} ms, and no reason names it`);
     if (isCompleted && account.everRan < account.planned * (1 - UNSTARTED_SHARE) && !isTold(group))
       alarm('P4', `${account.planned - account.everRan} of ${account.planned} endpoints of ${group} never ran, and no reason names it`);
   }
   for (const { group, seconds } of missingTold(verdict)) {
     const ms = doubtfulMs(groups.find((one) => one.group === group)!);
-    // What is missing about the beginning or the end of the load is taken to have been missing there too.
+    // The report extrapolates load that is missing near the start or end of the run to those edges.
     if (1000 * seconds > ms + 1000 + 2 * WINDOW_BLUR_MS)
-      alarm('P4', `the report misses load of ${group} for ${seconds} s, and it ran but for ${ms} ms`);
+      alarm('P4', `the report shows missing load of ${group} for ${seconds} s, but it was absent for only ${ms} ms`);
   }
 }
 
@@ -99,7 +100,7 @@ function checkTotals({ load, integrity }: Summary, { groups }: Account): void {
   if (discarded !== 0) alarm('P4', `${-discarded} endpoints that were started are neither in the report nor discarded`);
 }
 
-/** Every second of load that is not in the report is in one of its gaps. */
+/** Checks that every second of load that is not in the report is in one of its gaps. */
 function checkGaps({ integrity }: Summary, judge: SimNode, { unknown }: Account): void {
   for (const [node, numbers] of unknown) {
     if (isUnheardOf(judge, node)) continue;
@@ -115,14 +116,14 @@ function checkGaps({ integrity }: Summary, judge: SimNode, { unknown }: Account)
   }
 }
 
-/** However short their absence: endpoints that went with their worker are the generator's fault. */
+/** Endpoints that were lost with their worker must be reported as generator errors, however briefly they were absent. */
 function checkDeaths({ verdict, integrity }: Summary, { tornOff }: Account): void {
   const isTold = verdict.reasons.some(({ code }) => code === 'generator-errors');
   if (tornOff > 0 && !isTold && integrity.discardedWindows === 0)
-    alarm('P4', `${tornOff} endpoints went with their worker, and no reason says so`);
+    alarm('P4', `${tornOff} endpoints were lost with their worker, and no reason reports it`);
 }
 
-/** Each shard ran once, from its start to its stop. */
+/** Returns whether each shard ran exactly once, from its start to its stop. */
 const isAllDelivered = ({ spec, runs }: World, t0Ms: number): boolean =>
   spec.plan.shards.every(({ id, kind, startMs }) => {
     const [run, ...more] = runs[id]!;
@@ -138,14 +139,15 @@ function check(world: World, judge: SimNode, start: JudgeStart): void {
   const account = accountOf(world, judge, span);
   checkTotals(summary, account);
   checkGaps(summary, judge, account);
-  // The simulated workers carry out no scale orders.
+  // The simulated workers do not apply scale commands.
   if (world.orders.scales > 0) return;
   checkMissing(summary, account);
   checkDeaths(summary, account);
   if (start.reason !== 'completed' || account.hasPause || world.counts.downs > 0) return;
-  // A node that was cut off or killed in the last seconds may owe a window. Whether it may is for P6 to judge.
+  // A node that was isolated or killed in the last seconds may be missing a window. The P6 checker decides whether that
+  // is allowed.
   if (start.missing.length > 0 && !world.spec.isHarmless) return;
-  // A node that was killed has delivered nothing of the window that it had open.
+  // A killed node delivers nothing of its open window.
   if (!isAllDelivered(world, span.t0Ms) || account.groups.some(({ startsKnown, everRan }) => startsKnown < everRan)) return;
   const words = summary.verdict.reasons.filter(({ code }) => !PLAIN_CODES.has(code));
   if (words.length > 0 || missingTold(summary.verdict).length > 0)
