@@ -1,29 +1,29 @@
-// A short way through dag-cbor (RFC 8949) for what windows are made of: lists, numbers, bytes and ASCII text, each in its
-// one canonical form. At anything else the library takes over from the start, so it decides what is read, written and
-// refused. Bytes may be views of the input. Names and labels come again in every window, and are made only once.
+// A fast path for the subset of dag-cbor (RFC 8949) that windows use: lists, numbers, bytes and ASCII text in canonical
+// form. On anything else it falls back to the library, which therefore defines what is accepted. Decoded bytes may be
+// views of the input. Names and labels repeat in every window and are interned.
 
 import { decode, encode } from '@ipld/dag-cbor';
 
 const MAJOR = { whole: 0, negative: 1, bytes: 2, text: 3, list: 4 } as const;
 const FLOAT_64 = 0xfb;
-/** What a head below this says is the argument itself; from here on, that 1, 2, 4 or 8 bytes follow. */
+/** Additional information below this value is the argument itself. From this value on, 1, 2, 4 or 8 argument bytes follow. */
 const FOLLOWS = 24;
-/** By how many follow: less has a shorter form. */
+/** The smallest canonical argument for 1, 2, 4 and 8 following bytes. */
 const ARGUMENT_MIN = [FOLLOWS, 2 ** 8, 2 ** 16, 2 ** 32];
 const DEPTH_MAX = 8;
 const TEXT_BYTES_MAX = 512;
 
-/** By a hash of their bytes; a newer one takes the place of an older. A large swarm repeats tens of thousands of claims. */
+/** Interned strings in a direct-mapped cache, indexed by a hash of their bytes. A large swarm repeats tens of thousands of claims. */
 const texts = new Array<string>(65_536).fill('');
 
-/** The start of a row, such as a metric and its tags: a text and a list of texts. These are half of a window's bytes. */
+/** The prefix of a row, such as a metric and its tags: a string and a list of strings. Labels make up half of a window's bytes. */
 interface Label {
   readonly encoded: DataView;
   readonly name: string;
   /** Shared by all rows with this label. */
   readonly texts: readonly string[];
 }
-/** Kept like `texts`. */
+/** Interned labels, cached like `texts`. */
 const labels = new Array<Label | undefined>(16_384).fill(undefined);
 const LABEL_BYTES_MAX = 512;
 const WORD_BYTES = 4;
@@ -34,7 +34,7 @@ interface Cursor {
   at: number;
 }
 
-// Each reader gives undefined for what is not plain.
+// Each reader returns undefined for input outside the supported subset.
 
 function readArgument(cursor: Cursor, short: number): number | undefined {
   if (short < FOLLOWS) return short;
@@ -71,14 +71,14 @@ function textAt(bytes: Uint8Array, from: number, length: number): string | undef
   return texts[slot];
 }
 
-/** Where a text of less than 256 bytes that begins at `at` would end; -1 for anything else. */
+/** Returns the end of a string shorter than 256 bytes that starts at `at`, or -1 for any other item. */
 function shortTextEnd(bytes: Uint8Array, at: number): number {
   const short = (bytes[at] ?? 0) - (MAJOR.text << 5);
   if (short < 0 || short > FOLLOWS) return -1;
   return short < FOLLOWS ? at + 1 + short : at + 2 + (bytes[at + 1] ?? 0);
 }
 
-/** Where a label that begins at the cursor would end; -1 for anything else. */
+/** Returns the end of a label that starts at the cursor, or -1 if there is none. */
 function labelEnd({ bytes, at }: Cursor): number {
   const listAt = shortTextEnd(bytes, at);
   const count = listAt < 0 ? -1 : (bytes[listAt] ?? 0) - (MAJOR.list << 5);
@@ -145,21 +145,21 @@ function readItem(cursor: Cursor, depth: number): unknown {
   return major === MAJOR.bytes ? bytes.subarray(from, cursor.at) : undefined;
 }
 
-/** Throws what the library throws. */
+/** Decodes dag-cbor, and throws the same errors as the library. */
 export function decodeCbor(bytes: Uint8Array): unknown {
-  // Views of a Buffer would be Buffers.
+  // Use a plain Uint8Array, because subarrays of a Buffer would be Buffers.
   const { buffer, byteOffset, length } = bytes;
   const cursor = { bytes: new Uint8Array(buffer, byteOffset, length), view: new DataView(buffer, byteOffset, length), at: 0 };
   const item = readItem(cursor, 0);
   return item !== undefined && cursor.at === bytes.length ? item : decode(bytes);
 }
 
-/** One buffer for every encoding. The library takes what does not fit. */
+/** The buffer shared by all encodings. Larger values fall back to the library. */
 const output = new Uint8Array(256 * 1024);
 const outputView = new DataView(output.buffer);
 const HEAD_BYTES_MAX = 9;
 
-// Each writer returns where the output continues, or -1 for what is not plain.
+// Each writer returns the next output offset, or -1 for a value outside the supported subset.
 
 function writeHead(at: number, major: number, argument: number): number {
   let size = -1;
@@ -205,7 +205,7 @@ function writeItem(at: number, item: unknown, depth: number): number {
   return from + item.length;
 }
 
-/** Gives the same bytes as the library, and throws what it throws. */
+/** Produces the same bytes and errors as the library. */
 export function encodeCbor(value: unknown): Uint8Array {
   const end = writeItem(0, value, 0);
   return end < 0 ? encode(value) : output.slice(0, end);
