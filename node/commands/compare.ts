@@ -1,7 +1,7 @@
 // `quilt-swarm compare FIRST SECOND...` shows what changed between the first run, or a named baseline, and each other
 // run, and whether the change is statistically significant (report/compare-runs.ts). Without a budget, the exit code
 // only indicates whether the runs could be compared. With --max-worse or --budget, the command is a regression gate
-// (report/compare-judge.ts).
+// (report/compare-evaluate.ts).
 
 import { Command } from 'commander';
 import { renderComparison } from '../../tools/scoreboard/comparison.ts';

@@ -1,7 +1,7 @@
 // Parses budgets, which limit how much worse one run may be than another. The syntax is that of thresholds, with a
 // change in place of the limit: `http_req_duration: p(95)<+10%`. A percentage is relative to the first run's value,
 // except for rates, where it means percentage points: from a failure rate of 1 %, `rate<+1%` allows 2 %. Budgets are
-// evaluated in compare-judge.ts.
+// evaluated in compare-evaluate.ts.
 
 import { isMap, parseDocument } from 'yaml';
 import { fail, ok, type Problem, type Result } from '../base/errors.ts';

@@ -1,12 +1,12 @@
 // Computes the confidence interval of a difference between two runs. Each run is split into time blocks, and each
 // statistic records the influence of every block (compare-profile.ts). The blocks of the two runs are subtracted, so a
 // ramp or warm-up that both have does not count as noise. The standard error comes from the residuals
-// (compare-wander.ts) and is used with Student's t.
+// (compare-autocorrelation.ts) and is used with Student's t.
 //
 // The method is deterministic. It cannot detect an effect on a whole run, such as a different machine.
 
 import { ERRORS, type Figure } from './compare-chance.ts';
-import { standardError } from './compare-wander.ts';
+import { standardError } from './compare-autocorrelation.ts';
 import { median } from './numbers.ts';
 import { NORMAL_DEGREES, studentT } from './student.ts';
 

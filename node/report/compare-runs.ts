@@ -1,6 +1,7 @@
-// Which differences between two runs are real: for each request and each metric an interval (compare-interval.ts) and a
-// verdict. The risk of 1 in 20 is that of all figures together (Bonferroni), so that a run with many requests is not
-// called different more often than one with few. Without windows the intervals are those of compare-chance.ts.
+// Determines which differences between two runs are statistically significant. Each statistic of each request and
+// metric gets a confidence interval (compare-interval.ts) and a verdict. The 5 % significance level applies to all
+// statistics together (Bonferroni), so a run with many requests has no more false positives than one with few. Without
+// windows, the intervals come from sampling-error.ts.
 
 import type { Aggregate } from './aggregate.ts';
 import { METRIC } from './builtin-metrics.ts';
@@ -17,16 +18,16 @@ import type { MetricUnit } from './stats-types.ts';
 import type { MetricSummary, RequestSummary, Summary } from './summary-types.ts';
 
 export interface ComparedRun {
-  /** As the person named it. */
+  /** The run's name as the user gave it. */
   readonly label: string;
   readonly summary: Summary;
-  /** Null = its windows are not at hand. */
+  /** Null if the run's windows are not available. */
   readonly profile: Profile | null;
-  /** For budgets on what no summary holds. A baseline has none. */
+  /** Used for budgets on statistics that a summary lacks. A baseline has no aggregate. */
   readonly aggregate?: Aggregate;
 }
 
-/** In the order in which they are shown. changed: it differs, and neither way is the good one. */
+/** In display order. `changed` means that the value differs, but neither direction is better. */
 export const VERDICTS = ['worse', 'better', 'changed', 'cannot tell', 'same'] as const;
 
 interface Subject {
@@ -40,7 +41,7 @@ interface Subject {
 export const isLeading = ({ of, statistic }: Subject): boolean => of === 'request' && statistic === 'p95';
 
 export interface Difference extends Subject {
-  /** Null = that run has no samples of it. */
+  /** Null if that run has no samples. */
   readonly first: number | null;
   readonly second: number | null;
   readonly interval: Interval | null;
@@ -49,22 +50,22 @@ export interface Difference extends Subject {
 }
 
 export interface Comparison {
-  /** What to know before believing it. */
+  /** Caveats about the comparison. */
   readonly notes: readonly string[];
-  /** The worse ones first, and of those the failures. */
+  /** Regressions come first, and among them the failure rates. */
   readonly differences: readonly Difference[];
 }
 
 const RISK = 0.05;
-/** That of compare-chance.ts: 1 in 160 on the side that fails. */
+/** Matches sampling-error.ts: a one-sided risk of 1 in 160 for a false failure. */
 const GATE_RISK = 1 / 80;
-/** A smaller change is none, however sure. */
+/** Smaller relative changes are ignored, even if they are significant. */
 const CHANGE_MIN = 0.02;
-/** The same is what surely differs by less. */
+/** The verdict is `same` if the whole interval lies within this relative change. */
 const SAME_MAX = 0.05;
-/** Fewer windows than this have no slow waves to tell an error by. */
+/** A shorter run has too few windows to estimate the error from low frequencies. */
 const DURATION_MS_MIN = 10_000;
-/** Of fewer samples nobody knows how they spread. */
+/** The spread of fewer samples cannot be estimated. */
 const SAMPLES_MIN = 10;
 const GENERATORS: readonly string[] = [METRIC.startLateness, METRIC.swarmTimeError];
 
@@ -91,7 +92,7 @@ function ofRequest(row: RequestSummary, name: string, seconds: number): Measured
   ];
 }
 
-/** A gauge on average, by its name; undefined = the windows of one of the runs do not tell. */
+/** Returns the time average of a gauge, or undefined if the windows of either run lack it. */
 type LevelOf = (name: string) => Figure | undefined;
 
 function ofMetric({ metric, tags, kind, unit, values }: MetricSummary, seconds: number, levelOf: LevelOf, failedShare: number): Measured[] {
@@ -133,7 +134,7 @@ function measuredIn(own: ComparedRun, other: ComparedRun): Map<string, Measured>
 
 function verdictOf({ unit, statistic, better, figure }: Measured, first: number, { low, high }: Interval): Difference['verdict'] {
   const free = unit === 'percent' ? FREE_SHARE : unit === 'ms' ? FREE_MS : 0;
-  // 99 % of checks that pass are 1 % that fail.
+  // A pass rate of 99 % is measured as a failure rate of 1 %.
   const size = statistic === 'share' ? Math.min(first, 1 - first) : Math.abs(first);
   const isReal = (low > 0 || high < 0) && Math.abs(figure.value - first) >= Math.max(free, size * CHANGE_MIN);
   if (!isReal) return Math.max(-low, high) <= Math.max(free, size * SAME_MAX) ? 'same' : 'cannot tell';
@@ -153,36 +154,37 @@ function windowIntervals(first: ComparedRun, second: ComparedRun, risk: number, 
   };
 }
 
-/** For `judgeBudgets`. */
+/** Returns the intervals for `evaluateBudgets`. */
 export const gateIntervals = (first: ComparedRun, second: ComparedRun): NonNullable<BudgetsInit['intervals']> =>
   windowIntervals(first, second, GATE_RISK, true);
 
-/** Empty when both are of the same. */
+/** Returns a note if the runs belong to different scenarios. */
 export function scenarioNotes(first: ComparedRun, second: ComparedRun): string[] {
   const [before, after] = [first, second].map(({ summary }) => summary.run.scenario);
-  return before === after ? [] : [`${first.label} is of another scenario: ${before}, not ${after}`];
+  return before === after ? [] : [`${first.label} belongs to another scenario: ${before}, not ${after}`];
 }
 
 function notesOf(first: ComparedRun, second: ComparedRun): string[] {
   const notes = scenarioNotes(first, second);
   for (const { label, summary } of [first, second]) {
     const flaw = flawOf(summary);
-    const what = summary.verdict.verdict === 'tainted' ? 'is tainted, so nothing can be told' : 'is no whole measurement';
+    const what = summary.verdict.verdict === 'tainted' ? 'is tainted, so no conclusion is possible' : 'is not a complete measurement';
     if (flaw !== null) notes.push(`${label} ${what}: ${flaw}`);
   }
   const bare = [first, second].find(({ profile }) => profile === null);
-  const byCounts = 'the intervals are from counts alone, take samples as independent, and may be too narrow';
-  if (bare !== undefined) notes.push(`${bare.label} comes without its windows: ${byCounts}`);
+  const byCounts = 'the intervals are based on counts only, assume independent samples, and may be too narrow';
+  if (bare !== undefined) notes.push(`${bare.label} has no per-window data: ${byCounts}`);
   else if (shorterMs(first, second) < DURATION_MS_MIN)
-    notes.push(`under ${DURATION_MS_MIN / 1000} s there are too few windows: ${byCounts}`);
+    notes.push(`a run shorter than ${DURATION_MS_MIN / 1000} s has too few windows: ${byCounts}`);
   return notes;
 }
 
-/** `comparisons`: how many runs are held against the first, which share the risk. */
+/** `comparisons` is the number of runs that are compared with the first. They share the significance level. */
 export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons = 1): Comparison {
   const [before, after] = [measuredIn(first, second), measuredIn(second, first)];
   const all = [...new Map([...after, ...before]).values()];
-  // Half of the risk is the leading figures': a hundred other metrics must not drown what people ask about.
+  // Half of the significance level goes to the p95 of requests, so that a hundred other metrics do not weaken the most
+  // important tests.
   const rulesFor = (figures: number) => {
     const risk = RISK / 2 / Math.max(1, figures * comparisons);
     return {
@@ -199,12 +201,12 @@ export function compareRuns(first: ComparedRun, second: ComparedRun, comparisons
     const told = { key, of, name, statistic, unit, first: left?.figure.value ?? null, second: right?.figure.value ?? null };
     const { byWindows, byCounts } = isLeading(told) ? ofLeading : ofOthers;
     const ofWindows = byWindows(key);
-    // Bytes come in lumps: their number says nothing of chance.
+    // Bytes arrive in bursts, so a byte count does not indicate its sampling error.
     const isUncounted = ofWindows === null && statistic === 'per s' && unit !== 'count';
     if (left === undefined || right === undefined || left.isFew || right.isFew || isUncounted)
       return { ...told, interval: null, method: 'counts', verdict: 'cannot tell' };
     const { low, high } = ofWindows ?? intervalOf(left.figure, right.figure, byCounts);
-    // Only a gauge's level can be below zero.
+    // Only a gauge can be negative.
     const lowMin = statistic === 'avg' && Math.min(left.figure.value, right.figure.value) < 0 ? low : -left.figure.value;
     const interval = { low: Math.max(low, lowMin), high: statistic === 'share' ? Math.min(high, 1 - left.figure.value) : high };
     const verdict = isTainted ? 'cannot tell' : verdictOf(right, left.figure.value, interval);

@@ -1,23 +1,26 @@
-// The standard error of a figure, from how far each block of time pulls it. Seconds that follow each other are alike, so
-// only the slowest waves tell it: the equal-weighted cosine estimator (Lazarus, Lewis, Stock and Watson, "HAR Inference:
-// Recommendations for Practice", JBES 36, 2018). That takes the error to be as high as those waves. Where waves grow the
-// slower they are, it is higher still, and by how much is asked of AR(1) processes of all paces, each as far as it fits
-// (after Müller, "HAC Corrections for Strongly Autocorrelated Time Series", JBES 32, 2014; waves are taken as independent).
+// Estimates the standard error of a statistic from the influence of each time block. Successive seconds are correlated,
+// so only the lowest frequencies are used: the equal-weighted cosine estimator (Lazarus, Lewis, Stock and Watson, "HAR
+// Inference: Recommendations for Practice", JBES 36, 2018).
+//
+// That estimator assumes a flat spectrum near zero. If the power rises toward low frequencies, the error is larger. The
+// correction is averaged over AR(1) processes with a range of mean-reversion rates, weighted by likelihood (after
+// Müller, "HAC Corrections for Strongly Autocorrelated Time Series", JBES 32, 2014). The cosine components are treated
+// as independent.
 
 import { mean, sum } from './numbers.ts';
 
-/** How often in a run the target forgets where it was. Slower ones all look alike, and would only widen every interval. */
+/** Mean-reversion rates per run. Slower processes are indistinguishable, and would only widen every interval. */
 const PACES = Array.from({ length: 13 }, (_, index) => 2 ** (index - 2));
-/** Noise of sampling, as a share of the slowest wave's power: it hides the fast waves of a wander. */
+/** Sampling noise as a fraction of the lowest component's power. It masks the high frequencies of a drift. */
 const FLOORS = [0, 0.01];
 
-/** The variance of a cosine wave of an Ornstein-Uhlenbeck process over one run. Wave 0 is its mean. */
+/** Returns the variance of a cosine component of an Ornstein-Uhlenbeck process over one run. Component 0 is the mean. */
 function powerOf(pace: number, wave: number): number {
   const damping = pace / (pace ** 2 + (Math.PI * wave) ** 2);
   return 2 * damping - (wave === 0 ? 2 : 4) * damping ** 2 * (1 - (-1) ** wave * Math.exp(-pace));
 }
 
-/** How many times the power of the slowest waves that of the mean is: a geometric mean, weighted by likelihood. */
+/** Returns the ratio of the mean's power to that of the lowest components, as a likelihood-weighted geometric mean. */
 function widening(powers: readonly number[], waves: number): number {
   const fits = PACES.flatMap((pace) =>
     FLOORS.map((floor) => {
@@ -35,7 +38,7 @@ function widening(powers: readonly number[], waves: number): number {
   return Math.exp(sum(fits.map(({ logFactor }, index) => logFactor * weights[index]!)) / sum(weights));
 }
 
-/** It has `waves` degrees of freedom. */
+/** The estimate has `components` degrees of freedom. */
 export function standardError(pulls: readonly number[], waves: number): number {
   const heightOf = (wave: number): number =>
     sum(pulls.map((pull, block) => pull * Math.cos((Math.PI * wave * (block + 0.5)) / pulls.length)));

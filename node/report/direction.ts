@@ -1,9 +1,10 @@
-// Whether more or less of a metric is better, for comparisons and for which end of a distribution is shown. By unit and name,
-// because stored summaries and the metrics of people's own programs have nothing else.
+// Determines whether a higher or a lower value of a metric is better, for comparisons and for choosing which tail of a
+// distribution to show. It uses the unit and name, because stored summaries and user-defined metrics have no other
+// information.
 
 import type { MetricDeclaration } from './stats-types.ts';
 
-/** Null: nobody can say. */
+/** Null if neither direction is known to be better. */
 export type Better = 'less' | 'more' | null;
 
 const BAD = /fail|error|lost|loss|blocked|drop|stalled|frozen|unrepaired|load_share/;

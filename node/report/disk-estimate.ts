@@ -1,14 +1,14 @@
 // Estimates the disk space that the statistics and logs of a run need, so that machines can be sized before they exist.
-// The sizes were measured with a mixed SIP, WebRTC and HTTP scenario. They grow with the
-// number of distinct series, which is known only when the run goes on, so the estimate includes a margin.
+// The sizes were measured with a mixed SIP, WebRTC and HTTP scenario. They grow with the number of distinct series,
+// which is unknown before the run, so the estimate includes a margin.
 
 import type { Manifest } from '../core/messages.ts';
 
 export interface DiskPlan {
-  /** Load nodes. */
+  /** Number of load nodes. */
   readonly nodes: number;
   readonly durationMs: number;
-  /** Groups of the scenario. */
+  /** Number of groups in the scenario. */
   readonly groups: number;
   /** A node then keeps a second copy of its windows until they are uploaded. */
   readonly hasArtifactStore: boolean;
@@ -28,7 +28,7 @@ const RAW_BYTES_PER_GROUP = 4000;
 const REMAINDER_BYTES = 400;
 const REMAINDER_BYTES_PER_GROUP = 200;
 const CARRIER_BYTES_PER_GROUP = 20_000;
-/** Carriers in a second: each aggregator makes up to two for each place whose nodes it serves. */
+/** Maximum number of carriers per second. Each aggregator creates up to two for each location whose nodes it serves. */
 const CARRIERS_MAX = 24;
 const NODES_PER_CARRIER = 10;
 /** The log of batches, and windows.bin. */
@@ -43,7 +43,10 @@ const BUDGET_FIXED_BYTES = 64e6;
 /** The 2,000 series of a worker with a few samples in every second, and eight times the usual size for each group. */
 const BUDGET_BYTES_PER_S = { node: 256_000, group: 8 * RAW_BYTES_PER_GROUP } as const;
 
-/** How much one voter takes from one node in the whole run (P7). It follows from the manifest alone, so all voters agree. */
+/**
+ * Returns the number of bytes that one voter accepts from one node during the whole run (P7). It depends only on the
+ * manifest, so all voters agree.
+ */
 export function windowBudgetBytes(manifest: Pick<Manifest, 'wallMsMax' | 'stripes'> | null): number {
   const bytesPerS = BUDGET_BYTES_PER_S.node + BUDGET_BYTES_PER_S.group * (manifest?.stripes?.length ?? 1);
   return BUDGET_FIXED_BYTES + (bytesPerS * (manifest?.wallMsMax ?? 0)) / 1000;

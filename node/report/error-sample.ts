@@ -8,7 +8,7 @@ type ErrorSample = Pick<ErrorCount, 'example' | 'fields'>;
 /** A sample without fields, from a node of an earlier release, sorts last. */
 const fieldsKey = ({ fields }: ErrorSample): string => (fields === undefined ? '~' : JSON.stringify(fields));
 
-/** The sample whose example is lowest in text order. */
+/** Returns the sample whose example sorts first. */
 export function keptSample(left: ErrorSample, right: ErrorSample): ErrorSample {
   const isLeft = left.example === right.example ? left === right || fieldsKey(left) <= fieldsKey(right) : left.example < right.example;
   const { example, fields } = isLeft ? left : right;

@@ -1,5 +1,5 @@
-// What thresholds can ask of faults. No window carries these: they are worked out at the end of the run (impact/), with
-// one sample for each time that a fault was applied.
+// The fault metrics that thresholds can use. They are not recorded in windows, but computed at the end of the run
+// (impact/), with one sample for each injection.
 
 import type { MetricDeclaration } from './stats-types.ts';
 
@@ -16,18 +16,30 @@ const tags = ['fault'];
 
 /** Their only tag is `fault`, the fault's name: they have no `group`. */
 export const FAULT_METRICS: readonly MetricDeclaration[] = [
-  { name: FAULT_METRIC.recovery, kind: 'trend', unit: 'ms', help: 'from the healing until all was back within the band of before', tags },
-  { name: FAULT_METRIC.damage, kind: 'trend', unit: 'ms', help: 'from the first effect until all was back', tags },
+  {
+    name: FAULT_METRIC.recovery,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from the end of the fault until all metrics were back in their normal range',
+    tags,
+  },
+  {
+    name: FAULT_METRIC.damage,
+    kind: 'trend',
+    unit: 'ms',
+    help: 'time from the first effect until all metrics were back in their normal range',
+    tags,
+  },
   {
     name: FAULT_METRIC.droppedCalls,
     kind: 'rate',
     unit: 'percent',
-    help: 'share of the calls and sessions that were up and dropped',
+    help: 'fraction of the established calls and sessions that were dropped',
     tags,
   },
-  { name: FAULT_METRIC.failedStarts, kind: 'rate', unit: 'percent', help: 'share of attempts at a call or session that failed', tags },
-  { name: FAULT_METRIC.reconnect, kind: 'trend', unit: 'ms', help: 'from a drop until that caller was in again', tags },
-  { name: FAULT_METRIC.errors, kind: 'counter', unit: 'count', help: 'errors of the target from the fault until the recovery', tags },
+  { name: FAULT_METRIC.failedStarts, kind: 'rate', unit: 'percent', help: 'fraction of call or session attempts that failed', tags },
+  { name: FAULT_METRIC.reconnect, kind: 'trend', unit: 'ms', help: 'time from a drop until the endpoint had reconnected', tags },
+  { name: FAULT_METRIC.errors, kind: 'counter', unit: 'count', help: 'target errors from the start of the fault until the recovery', tags },
 ];
 
 export const isFaultMetric = (metric: string): boolean => FAULT_METRICS.some(({ name }) => name === metric);

@@ -12,10 +12,10 @@ export interface FirstReason {
   readonly remedy: string | null;
 }
 
-/** Reasons behind which there may be a target that is not there. */
+/** Reasons whose root cause can be an unavailable target. */
 const BY_TARGET: ReadonlySet<string> = new Set(['not-in', 'threshold-failed', 'aborted-by-threshold', 'stopped-answering', 'setup-failed']);
 
-/** Notes of which the first is told again at the end of a run that passed. */
+/** After a run that passed, the first note with one of these codes is repeated in the closing sentence. */
 const WORTH_A_WORD: ReadonlySet<string> = new Set(['fault-unconfirmed', 'fault-search', 'fault-not-recovered', 'remarks']);
 
 /** For a tainted run whose nodes measured no cause. */
@@ -31,11 +31,11 @@ const REMEDIES: Readonly<Record<string, string>> = {
 
 interface Counted extends Trouble {
   readonly count: number;
-  /** Other requests failed in the same way, and nobody has kept where. */
+  /** Other requests failed in the same way, at addresses that were not recorded. */
   readonly isPlaceOfOne: boolean;
 }
 
-/** What went wrong by the target, the commonest first. */
+/** Returns the diagnoses of the target's errors, the most frequent first. */
 function troublesOf({ errors, requests }: Summary): Counted[] {
   const failures = (requests?.rows ?? []).filter(({ group, failed }) => group === null && failed > 0);
   const found = new Map<string, Counted>();
@@ -55,10 +55,10 @@ function troublesOf({ errors, requests }: Summary): Counted[] {
 const whereOf = ({ place, isPlaceOfOne }: Counted): string =>
   place === null ? '' : isPlaceOfOne ? `, for example at ${place}` : ` at ${place}`;
 
-/** Rarer ones, beside the commonest, explain nothing. */
+/** Excludes errors that are less than a tenth as frequent as the most frequent one. */
 const isNoticeable = ({ count }: Counted, _index: number, [worst]: readonly Counted[]): boolean => count * 10 >= (worst?.count ?? 0);
 
-/** What happened to most, and to most of the others. */
+/** Formats the two most frequent diagnoses. */
 const listed = (troubles: readonly Counted[], total: number): string =>
   troubles
     .filter(isNoticeable)
@@ -66,7 +66,7 @@ const listed = (troubles: readonly Counted[], total: number): string =>
     .map((trouble) => `${trouble.text}${whereOf(trouble)}, ${formatCount(trouble.count)} of ${formatCount(total)} errors`)
     .join('; ');
 
-/** Whether not one request went well, or no endpoint where there are none. */
+/** Returns true if every request failed or, in a run without requests, every endpoint. */
 function isAllFailed({ load, requests }: Summary): boolean {
   const whole = (requests?.rows ?? []).filter(({ group }) => group === null);
   return whole.length > 0
@@ -74,7 +74,7 @@ function isAllFailed({ load, requests }: Summary): boolean {
     : load.total.failed >= load.total.started;
 }
 
-/** What the target did, where that says more than the reason; null where it does not. */
+/** Returns a diagnosis of the target if it explains more than the reason does, and null otherwise. */
 function byTarget(summary: Summary, reason: Reason): FirstReason | null {
   const { errors, requests } = summary;
   const troubles = troublesOf(summary);
@@ -97,7 +97,7 @@ function byTarget(summary: Summary, reason: Reason): FirstReason | null {
     const cause = keptOutBy(errors.causes.filter(({ side }) => side === 'target'));
     return { text: reason.message, remedy: cause === null ? remedy : troubleOf(cause).remedy };
   }
-  // Single failures do not explain a verdict; half of all that was asked does.
+  // Isolated failures do not explain a verdict, but failures of half of all requests do.
   const asked = (requests?.rows ?? []).reduce((sum, row) => sum + (row.group === null ? row.count : 0), 0);
   return isSilence && asked > 0 && count * 2 >= asked ? { text: listed([worst], total), remedy } : null;
 }

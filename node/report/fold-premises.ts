@@ -1,6 +1,6 @@
-// What a fold took for granted while it was made: who won claims, who is a scout, where nodes are, that every window was
-// of this run. A coordinator knows these only as far as its log has come. So a kept fold stands in for its windows only
-// when the facts at the end give every answer again that it was given.
+// Records the assumptions under which an aggregate was built: which claims won, which nodes are scouts, where the nodes
+// are, and that every window belongs to this run. A coordinator knows these only up to its position in the log. A
+// checkpointed aggregate can therefore replace its windows only if the run's final facts confirm every assumption.
 
 import { type Aggregate, type AggregateInit, hasStaleClaims } from './aggregate.ts';
 import type { Span } from './analysis/types.ts';
@@ -8,30 +8,30 @@ import { isHostSeries } from './host-tracks.ts';
 import { PLACE_LABELS, type PlaceRules } from './places.ts';
 import type { Window } from './stats-types.ts';
 
-/** What the facts of a run say about its windows. */
+/** The facts of a run that determine how its windows are aggregated. */
 export interface FoldTerms {
   readonly rules: AggregateInit;
-  /** The run's nodes, each with the number of its last window or 0. Empty = not known. */
+  /** The run's nodes, each with the number of its last window or 0. Empty if unknown. */
   readonly members: ReadonlyMap<string, number>;
-  /** When there can have been load (swarm time). */
+  /** The span of swarm time in which there can have been load. */
   readonly possible: Span;
 }
 
-/** Null = the answer changed on the way. */
+/** Null means that the result changed while the aggregate was built. */
 type Answers<T> = Map<string, T | null>;
 
 export interface Premises {
   readonly placeByNode: Answers<string>;
   readonly isScoutByNode: Answers<boolean>;
   readonly isKeptByMetric: Answers<boolean>;
-  /** Of windows with load. */
+  /** The earliest end and the latest start of any window with load. */
   endMsMin: number;
   startMsMax: number;
-  /** Set when windows were doubtful or damaged: what came of them holds for these bounds, and without further windows. */
+  /** Set if windows were suspect or corrupt. The aggregate is then valid only for these limits, and without further windows. */
   settledFor: string | null;
 }
 
-/** A program may invent metric names. A fold that reached so many cannot be checked. */
+/** A program can create any number of metric names. An aggregate that reached this many cannot be verified. */
 const METRICS_MAX = 20_000;
 
 export const createPremises = (): Premises => ({
@@ -73,14 +73,17 @@ function hasSamePlaces({ placeByNode, isKeptByMetric }: Premises, places: PlaceR
   return areGivenAgain(placeByNode, (node) => placeText(places, node)) && areGivenAgain(isKeptByMetric, places.isKept);
 }
 
-/** Why the windows would come to something else under these terms; null = they would not. `hasTail`: more are to follow. */
+/**
+ * Returns why the windows would give a different aggregate under these facts, or null if they would not. `hasTail`
+ * means that more windows follow.
+ */
 export function brokenPremise(premises: Premises, aggregate: Aggregate, terms: FoldTerms, hasTail: boolean): string | null {
   const { rules, members, possible } = terms;
-  if (hasStaleClaims(aggregate, rules.isWinner)) return 'it counts other claims than the run does';
-  if (!areGivenAgain(premises.isScoutByNode, (node) => rules.isScout?.(node) === true)) return 'it knows other scouts than the run does';
-  if (rules.places !== undefined && !hasSamePlaces(premises, rules.places)) return 'it has other places than the run has';
+  if (hasStaleClaims(aggregate, rules.isWinner)) return 'it counts different claims than the run';
+  if (!areGivenAgain(premises.isScoutByNode, (node) => rules.isScout?.(node) === true)) return 'it has different scouts than the run';
+  if (rules.places !== undefined && !hasSamePlaces(premises, rules.places)) return 'it has different locations than the run';
   if (premises.settledFor !== null)
-    return !hasTail && premises.settledFor === boundsText(terms) ? null : 'doubtful windows have to be judged again';
-  if (members.size > 0 && aggregate.nodes.keys().some((node) => !members.has(node))) return 'it has nodes that the run does not know';
+    return !hasTail && premises.settledFor === boundsText(terms) ? null : 'suspect windows must be evaluated again';
+  if (members.size > 0 && aggregate.nodes.keys().some((node) => !members.has(node))) return 'it has nodes that are not part of the run';
   return premises.endMsMin < possible.fromMs || premises.startMsMax > possible.toMs ? 'it has load at a time when the run had none' : null;
 }

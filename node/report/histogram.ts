@@ -1,22 +1,21 @@
-// Mergeable histograms in HdrHistogram's layout and wire form (V2: zig-zag LEB128-64b9B, uncompressed), readable by
-// hdr-histogram-js. Values are thousandths of the metric's unit (microseconds for milliseconds), 1 to 3.6e9 (one hour),
-// 3 significant digits: a value read back is at most 1/2048 off. Counters live in pages of 256, made when first touched,
-// because 2,000 dense series would take 190 MB and more a worker.
+// Mergeable histograms in the layout and wire format of HdrHistogram (V2: zig-zag LEB128-64b9B, uncompressed), readable
+// by hdr-histogram-js. Values are thousandths of the metric's unit (microseconds for milliseconds) from 1 to 3.6e9 (one
+// hour), with 3 significant digits, so the relative error is at most 1/2048. Counters are allocated on first use in
+// pages of 256, because 2,000 dense series would take at least 190 MB per worker.
 //
-// Bytes, bits and shares need more than that range. What lies above it, or between two thousandths, is counted a second
-// time in a layer of the same layout and another scale (HdrHistogram's conversion ratio). Who reads the layers takes
-// their counts out of the ordinary ones; release 0.1.0, which knows no layers, reads what it always did.
+// Bytes, bits and ratios need a wider range. A value above the range, or between two thousandths, is counted a second
+// time in a layer with the same layout and a different scale (HdrHistogram's conversion ratio). A reader that supports
+// layers subtracts their counts from the ordinary ones. Release 0.1.0 ignores the layers and still reads the ordinary
+// counts.
 //
-// Why not hdr-histogram-js itself (measured, 2 GHz x86, 300 values a histogram): record 45 ns against 12 here; decode
-// and add 28 us against 3.2 here, checking included. A coordinator that merges 700 nodes x 20 series a second would
-// spend 0.40 of a core on it, against 0.045; and its dense counters take 94 kB a series whatever is in them. tools and
-// tests still read our bytes with it.
+// hdr-histogram-js itself is too slow (measured on a 2 GHz x86 with 300 values per histogram): recording takes 45 ns
+// against 12 ns here, and decoding and adding takes 28 us against 3.2 us including validation. A coordinator that
+// merges 20 series from each of 700 nodes per second would need 0.40 cores against 0.045, and the library's dense
+// counters take 94 kB per series. Tools and tests still use it to read this encoding.
 
 import { assert } from '../base/assert.ts';
 
-/**
- * Significant decimal digits; 2048 sub-buckets are the power of two that gives one unit of resolution up to 2 x 10^3.
- */
+/** Significant decimal digits. 2048 sub-buckets is the smallest power of two that resolves single units up to 2 x 10^3. */
 const DIGITS = 3;
 const SUB_BUCKET_BITS = 11;
 const SUB_BUCKET_HALF_BITS = SUB_BUCKET_BITS - 1;
@@ -34,12 +33,13 @@ const SLOTS = indexOf(HIGHEST_UNITS) + 1;
 const PAGES = Math.ceil(SLOTS / PAGE_SLOTS);
 
 /**
- * Thousandths in a step of each layer: the first for shares down to 1e-6, the others for sizes up to 1e19. Powers of two
- * that leave at least 1024 steps at the lower end of a layer, so that its precision is that of the ordinary range.
+ * The step of each layer in thousandths. The first layer is for ratios down to 1e-6, and the others are for sizes up to
+ * 1e19. These powers of two leave at least 1024 steps at the lower end of a layer, so its precision matches the
+ * ordinary range.
  */
 const LAYER_SCALES = [2 ** -21, 2 ** 21, 2 ** 42] as const;
 const HIGHEST_LAYERED = HIGHEST_UNITS * LAYER_SCALES[2];
-/** Sums and extremes are kept in multiples of this: a power of two, so that adding them is exact in any order. */
+/** Sums and extremes are multiples of this value. It is a power of two, so addition is exact in any order. */
 const FINEST_UNITS = 2 ** -20;
 
 const COOKIE = 0x1c849313;
@@ -49,11 +49,11 @@ const WORD_BYTES_MAX = 9;
 
 type Pages = (Float64Array | undefined)[];
 
-/** Counts by value. Mutable on purpose: recording is the hottest path of a worker. Merging is exact in any order. */
+/** Counts by value. The histogram is mutable because recording is a worker's hottest path. Merging is exact in any order. */
 export interface Histogram {
-  /** All values, those of the layers at the nearest place. */
+  /** The counts of all values. A layered value is counted at the nearest ordinary position. */
   readonly pages: Pages;
-  /** By index of LAYER_SCALES; null until there is a value that needs one. */
+  /** Indexed like LAYER_SCALES; null until a value needs a layer. */
   layers: (Pages | undefined)[] | null;
   count: number;
   sumUnits: number;
@@ -79,7 +79,7 @@ function indexOf(units: number): number {
   return (bucket << SUB_BUCKET_HALF_BITS) + (units >>> bucket);
 }
 
-/** How many values share a counter, and the smallest of them. */
+/** Returns the number of distinct values that share a counter. */
 function widthAt(index: number): number {
   return index < 2 * SUB_BUCKET_HALF ? 1 : 1 << ((index >> SUB_BUCKET_HALF_BITS) - 1);
 }
@@ -87,16 +87,16 @@ function lowestAt(index: number): number {
   return index < 2 * SUB_BUCKET_HALF ? index : ((index & (SUB_BUCKET_HALF - 1)) + SUB_BUCKET_HALF) * widthAt(index);
 }
 
-/** What a counter is read as. Its middle: either end would make every value look worse, or better, than it was. */
+/** A counter is read as its midpoint, because either end would bias all values. */
 const middleAt = (index: number): number => lowestAt(index) + Math.floor((widthAt(index) - 1) / 2);
 
-/** Where the values of a layer's counter are among the ordinary ones. */
+/** Returns the ordinary counter that also holds the values of a layer's counter. */
 const ordinaryIndex = (layer: number, index: number): number =>
   indexOf(Math.min(HIGHEST_UNITS, Math.round(lowestAt(index) * LAYER_SCALES[layer]!)));
 
-/** Zeroed pages of released histograms. They are outside V8's heap, so a collection comes only after very many of them. */
+/** Zeroed pages of released histograms. Their memory is outside V8's heap, so the garbage collector would free it only very late. */
 const freePages: Float64Array[] = [];
-/** 8 MB, which is more than one merged group or one point of the timeline takes. */
+/** 8 MB, which is more than one merged group or one timeline point needs. */
 const FREE_PAGES_MAX = 4096;
 
 function pageOf(pages: Pages, index: number): Float64Array {
@@ -117,10 +117,7 @@ function layerOf(histogram: Histogram, layer: number): Pages {
   return made;
 }
 
-/**
- * A value, or a sum of values, in thousandths. Beyond 2^31 a double that went through the metric's unit has no finer
- * ones.
- */
+/** Converts a value or a sum to thousandths. Above 2^31, a double that was converted from the metric's unit has no finer resolution. */
 export function toUnits(value: number): number {
   const units = value * UNITS_PER_VALUE;
   return units < 2 ** 31 ? Math.round(units / FINEST_UNITS) * FINEST_UNITS : Math.round(units);
@@ -136,12 +133,12 @@ function countAt(histogram: Histogram, index: number, units: number): void {
 }
 
 /**
- * Counts one value in the metric's unit. Returns false when it lies outside the range: it is then counted at the
- * nearest end of the ordinary one (never lost).
+ * Records one value in the metric's unit. Returns false if the value is out of range; it is then counted at the nearest
+ * end of the ordinary range.
  */
 export function record(histogram: Histogram, value: number): boolean {
   const units = Math.round(value * UNITS_PER_VALUE);
-  // Written so that NaN is out of range too.
+  // The comparison is written so that NaN is also out of range.
   if (units >= 0 && units <= HIGHEST_UNITS) {
     countAt(histogram, indexOf(units), units);
     return true;
@@ -156,8 +153,8 @@ export function record(histogram: Histogram, value: number): boolean {
 }
 
 /**
- * The same for what is no time: also between two thousandths, where one of them would be too far off. Times do without,
- * because nothing is measured to less than a microsecond, and a second count of every short one has its price.
+ * Like `record`, but also resolves values between two thousandths if rounding would lose precision. Times do not use
+ * it, because nothing is measured below a microsecond and counting every short time twice is expensive.
  */
 export function recordFinely(histogram: Histogram, value: number): boolean {
   const units = toUnits(value);
@@ -172,7 +169,7 @@ function recordInLayer(histogram: Histogram, layer: number, units: number): void
   countAt(histogram, ordinaryIndex(layer, index), units);
 }
 
-/** Forgets everything but keeps the pages: the same series usually hits the same range in the next second. */
+/** Clears the counts but keeps the pages, because a series usually covers the same range in the next second. */
 export function reset(histogram: Histogram): void {
   for (const page of histogram.pages) page?.fill(0);
   histogram.layers = null;
@@ -182,7 +179,7 @@ export function reset(histogram: Histogram): void {
   histogram.maxUnits = 0;
 }
 
-/** Empties a histogram that is no longer needed, and lets later ones use its pages. */
+/** Empties a histogram that is no longer needed, and makes its pages available for reuse. */
 export function release(histogram: Histogram): void {
   reset(histogram);
   for (const page of histogram.pages) if (page !== undefined && freePages.length < FREE_PAGES_MAX) freePages.push(page);
@@ -209,7 +206,7 @@ export function merge(into: Histogram, from: Histogram): void {
   if (from.maxUnits > into.maxUnits) into.maxUnits = from.maxUnits;
 }
 
-/** Calls `visit(index, count)` for every counter that is not zero, ascending, until it returns false. */
+/** Calls `visit(index, count)` for every non-zero counter in ascending order, until it returns false. */
 function walkPages(pages: Pages, visit: (index: number, count: number) => unknown): void {
   for (let number = 0; number < pages.length; number++) {
     const page = pages[number];
@@ -220,7 +217,7 @@ function walkPages(pages: Pages, visit: (index: number, count: number) => unknow
   }
 }
 
-/** Ordinary counts and those of the layers as one ascending list, each value in it once. */
+/** Merges the ordinary and the layered counts into one ascending list in which each value is counted once. */
 function layeredCounts({ pages, layers }: Histogram): { readonly units: number; readonly count: number }[] {
   const counts: { units: number; count: number }[] = [];
   const layered = new Map<number, number>();
@@ -238,10 +235,7 @@ function layeredCounts({ pages, layers }: Histogram): { readonly units: number; 
   return counts.sort((left, right) => left.units - right.units);
 }
 
-/**
- * Every counter that is not zero, ascending, until `visit` returns false: the value that it is read as, in thousandths,
- * and its count.
- */
+/** Calls `visit` with the value (in thousandths) and the count of every non-zero counter in ascending order, until it returns false. */
 export function forEachCount(histogram: Histogram, visit: (units: number, count: number) => unknown): void {
   if (histogram.layers === null) walkPages(histogram.pages, (index, count) => visit(middleAt(index), count));
   else layeredCounts(histogram).every(({ units, count }) => visit(units, count) !== false);
@@ -261,15 +255,15 @@ function unitsAtRank(pages: Pages, rank: number): number {
 }
 
 /**
- * The smallest recorded value (in the metric's unit, to 3 digits) that `percentile` per cent of all values do not
- * exceed. 0 when empty.
+ * Returns the smallest recorded value (in the metric's unit, to 3 digits) that `percentile` percent of all values do
+ * not exceed. Returns 0 for an empty histogram.
  */
 export function valueAtPercentile(histogram: Histogram, percentile: number): number {
   if (histogram.count === 0) return 0;
-  // The small subtraction undoes rounding in the product, as in HdrHistogram: p99 of 100 values is the 99th, not the
-  // 100th.
+  // The small subtraction cancels the rounding error of the product, as in HdrHistogram: p99 of 100 values is the 99th,
+  // not the 100th.
   const wanted = Math.ceil((Math.min(percentile, 100) / 100) * histogram.count - 1e-9 * histogram.count);
-  // Lowest and highest are known exactly.
+  // The minimum and the maximum are known exactly.
   if (wanted <= 1) return histogram.minUnits / UNITS_PER_VALUE;
   let seen = 0;
   let found = histogram.maxUnits;
@@ -285,11 +279,11 @@ export function valueAtPercentile(histogram: Histogram, percentile: number): num
   return Math.max(histogram.minUnits, Math.min(found, histogram.maxUnits)) / UNITS_PER_VALUE;
 }
 
-/** One buffer for every encode: a copy of the used part is handed out. Grown to the need of the histogram at hand. */
+/** A shared buffer for encoding, which grows as needed. Callers receive a copy of the used part. */
 let scratch = new Uint8Array(4096);
 let scratchAt = 0;
 
-/** LEB128-64b9B of a zig-zag word. Words beyond 2^32 need arithmetic instead of shifts. */
+/** Writes a zig-zag word as LEB128-64b9B. Words above 2^32 need arithmetic instead of shifts. */
 function putWord(word: number): void {
   let rest = word;
   let bytes = 1;
@@ -306,8 +300,8 @@ function putZeros(count: number): void {
 }
 
 /**
- * HdrHistogram V2 encoding, uncompressed: the size is about 40 bytes and one or two for each distinct counter. Layers
- * follow, each as a histogram of its own with its scale.
+ * Encodes a histogram in the uncompressed HdrHistogram V2 format: about 40 bytes, plus one or two for each non-zero
+ * counter. Each layer follows as a separate histogram with its own scale.
  */
 export function encode(histogram: Histogram): Uint8Array {
   const ordinary = encodePages(histogram.pages, 1);
@@ -362,7 +356,7 @@ function encodePages(pages: Pages, scale: number): Uint8Array {
   return bytes;
 }
 
-/** The ordinary counts, and then each layer: pieces that are encoded histograms by themselves. */
+/** Splits an encoding into the ordinary counts and the layers. Each part is a complete encoded histogram. */
 export function splitLayers(bytes: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = [];
   for (let at = 0; at + HEADER_BYTES <= bytes.length; ) {
@@ -378,13 +372,13 @@ const scaleOf = (bytes: Uint8Array): number =>
 export const isLayer = (bytes: Uint8Array): boolean => (LAYER_SCALES as readonly number[]).includes(scaleOf(bytes));
 
 type Visit = (index: number, count: number) => void;
-/** What is done with the counters of a layer: an index of LAYER_SCALES, or ORDINARY. */
+/** Returns the visitor for the counters of a layer, given an index of LAYER_SCALES or ORDINARY. */
 type VisitOf = (layer: number) => Visit;
 const ORDINARY = -1;
 
 /**
- * Calls what `visitOf` gives for every non-zero counter, ascending within the ordinary ones and within each layer.
- * Returns false, at the first doubt, for anything that `encode` would not have written.
+ * Visits every non-zero counter, in ascending order within the ordinary counts and within each layer. Returns false as
+ * soon as it finds anything that `encodeHistogram` would not have written.
  */
 function walk(bytes: Uint8Array, visitOf: VisitOf): boolean {
   if (isOnePart(bytes)) return walkPart(bytes, visitOf(ORDINARY));
@@ -408,14 +402,17 @@ function walkPart(bytes: Uint8Array, visit: Visit): boolean {
 const int32At = (bytes: Uint8Array, at: number): number =>
   (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
 
-/** Nearly always so. Checking and merging these is much of a coordinator's work, and goes without a call for each counter. */
+/**
+ * Nearly all histograms have one part. Validating and merging them is much of a coordinator's work, so that path avoids
+ * a call per counter.
+ */
 const isOnePart = (bytes: Uint8Array): boolean => bytes.length >= HEADER_BYTES && int32At(bytes, 4) === bytes.length - HEADER_BYTES;
 
-/** The counters that are not zero, of the part that was unpacked last. */
+/** The non-zero counters of the most recently unpacked part. */
 const unpackedIndexes = new Int32Array(SLOTS);
 const unpackedCounts = new Float64Array(SLOTS);
 
-/** How many counters it found; -1 when the bytes are no part. */
+/** Returns the number of non-zero counters, or -1 if the bytes are not a valid part. */
 function unpack(bytes: Uint8Array): number {
   if (!isOnePart(bytes) || int32At(bytes, 0) !== COOKIE || int32At(bytes, 12) !== DIGITS) return -1;
   // The highest trackable value fits in 32 bits, so its upper half is zero.
@@ -425,7 +422,7 @@ function unpack(bytes: Uint8Array): number {
   let index = 0;
   for (let at = HEADER_BYTES; at < end; ) {
     let byte = bytes[at++]!;
-    // Zig-zag: the lowest bit tells a run of zeros from a count.
+    // In the zig-zag encoding, the lowest bit distinguishes a run of zeros from a count.
     const isZeros = (byte & 1) === 1;
     let value = (byte & 0x7f) >> 1;
     for (let length = 1, scale = 0x40; byte >= 0x80; length++, scale *= 0x80) {
@@ -470,8 +467,8 @@ const mergeParts = (into: Histogram, bytes: Uint8Array): boolean =>
   });
 
 /**
- * The number of values in an encoded histogram, or -1 when the bytes are not one. Strangers' bytes pass here before
- * they are merged.
+ * Returns the number of values in an encoded histogram, or -1 if the bytes are invalid. Untrusted bytes must pass this
+ * check before they are merged.
  */
 export function encodedCount(bytes: Uint8Array): number {
   if (isOnePart(bytes)) return countPart(bytes);
@@ -489,14 +486,14 @@ export function encodedCount(bytes: Uint8Array): number {
   const isWellFormed = walk(bytes, (layer) => (layer === ORDINARY ? addOrdinary : addLayered(layer)));
   if (!isWellFormed || total > Number.MAX_SAFE_INTEGER) return -1;
   if (layered.size === 0) return total;
-  // Each value of a layer must be among the ordinary ones as well.
+  // Each value in a layer must also be in the ordinary counts.
   walk(bytes, (layer) => (index, count) => {
     if (layer === ORDINARY && count >= (layered.get(index) ?? 0)) layered.delete(index);
   });
   return layered.size === 0 ? total : -1;
 }
 
-/** What an encoded histogram does not carry exactly: kept beside it in SeriesData, in the metric's unit. */
+/** The exact values that an encoded histogram lacks, in the metric's unit. SeriesData stores them next to it. */
 export interface Extremes {
   readonly count: number;
   readonly sum: number;
@@ -520,10 +517,10 @@ export function extremesOf(histogram: Histogram): Extremes {
 }
 
 /**
- * Adds an encoded histogram to a few wide buckets: `counts[i]` gets what lies at most at `boundsUnits[i]` (ascending,
- * thousandths of the metric's unit) and above the bound before, the last count the rest. A counter belongs to the
- * bucket of its smallest value, so what was recorded exactly at a bound is in it; a value up to 1/1024 above a bound
- * may be as well. The bytes must have passed `encodedCount`.
+ * Adds an encoded histogram to a few wide buckets. `counts[i]` receives the values above the previous boundary and up
+ * to `boundsUnits[i]` (ascending, in thousandths of the metric's unit), and the last count receives the rest. A counter
+ * goes to the bucket of its smallest value, so a bucket includes values exactly at its boundary, and can include values
+ * up to 1/1024 above it. The bytes must have passed `encodedCount`.
  */
 export function addToBuckets(bytes: Uint8Array, boundsUnits: readonly number[], counts: number[]): void {
   let bucket = 0;

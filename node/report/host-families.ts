@@ -1,6 +1,6 @@
-// A scout's windows as metric families. Inside, a level is a trend, for the sake of percentiles; outside it is a gauge,
-// as every board of hosts expects it, and a share is called a ratio. A level that is no longer measured is taken away:
-// the memory of a process that died must not stand on a board for ever.
+// Converts a scout's windows to metric families for export. Internally a host level is a trend, so that it has
+// percentiles. It is exported as a gauge, which host dashboards expect, and a fraction gets the suffix `_ratio`. A
+// gauge that is no longer measured is removed, so that a dashboard does not show the memory of a dead process forever.
 
 import { HOST_METRICS } from './host-metrics.ts';
 import { absorbWindow, type MetricFamilies } from './metric-families.ts';
@@ -13,7 +13,7 @@ const gaugeOf = ({ name, unit, help }: MetricDeclaration): MetricDeclaration =>
 const GAUGES = new Map(HOST_METRICS.filter(({ kind }) => kind === 'trend').map((level) => [level.name, gaugeOf(level)]));
 const FAMILY_NAMES = [...GAUGES.values()].map(({ name, kind, unit }) => outsideName(name, kind, unit).name);
 
-/** What the families of a scout are to be made with. */
+/** The declarations for creating a scout's metric families. */
 export const HOST_DECLARATIONS: ReadonlyMap<string, MetricDeclaration> = new Map(
   HOST_METRICS.map((metric) => GAUGES.get(metric.name) ?? metric).map((metric) => [metric.name, metric]),
 );

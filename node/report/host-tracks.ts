@@ -1,26 +1,26 @@
-// What scouts measured, by host and second: for charts, the table of hosts and the cascade of a fault. It stands beside
-// the timeline of the load, because a scout may watch for long before there is any, and is bounded in the same way: the
-// step doubles. Sums are of whole thousandths, so the order of windows does not show.
+// Stores the scouts' measurements by host and second, for charts, the table of hosts and the cascade of a fault. It is
+// separate from the load timeline, because a scout can run long before any load, and is limited in the same way, by
+// doubling the step. Sums are whole thousandths, so the order of windows does not matter.
 
 import { HOST_METRICS, isHostMetric } from './host-metrics.ts';
 import type { HostFigure } from './impact/types.ts';
 import type { Series, Tags, Window } from './stats-types.ts';
 import { TIMELINE_BOUNDS } from './timeline.ts';
 
-/** Some 25 a host; one takes 60 kB in a run of an hour or more. */
+/** A host has about 25 tracks. Each takes 60 kB in a run of an hour or more. */
 const TRACKS_MAX = 2000;
 const PARTS = 1000;
 
 /** The track that counts a host's windows. */
 export const HEARD = 'scout_heard';
 
-/** They repeat what others say, or move by themselves. Thresholds and outputs have them all the same. */
+/** These metrics are redundant or vary independently of the load. Thresholds and outputs still have them. */
 const LEFT_OUT = /^host_(cpu_core|load|memory_available|disk_read|disk_written|log_skipped)$/;
 const KEPT = new Map(HOST_METRICS.filter(({ name }) => !LEFT_OUT.test(name)).map((each) => [each.name, each]));
 const SERVICE_TAGS: readonly string[] = ['process', 'log', 'exporter', 'metric'];
 
 export interface HostTrack extends HostFigure {
-  /** Of its sum in a point; the number of its samples follows. */
+  /** Index of the track's sum in a point. Its sample count is at the next index. */
   readonly slot: number;
 }
 
@@ -33,7 +33,7 @@ export interface HostTracks {
 
 export const createHostTracks = (): HostTracks => ({ stepMs: 1000, points: new Map(), tracks: new Map(), refused: 0 });
 
-/** A program of the user may have a metric of the same name: that has a group. */
+/** A user's program can have a metric of the same name, but that metric has a group. */
 export const isHostSeries = ({ metric, tags }: { readonly metric: string; readonly tags: Tags }): boolean =>
   tags.group === undefined && tags.host !== undefined && isHostMetric(metric);
 
@@ -91,7 +91,7 @@ export function addToHostTracks(all: HostTracks, { startMs, series }: Window): v
   while (all.points.size > TIMELINE_BOUNDS.pointsMax) doubleStep(all);
 }
 
-/** By host, service and metric. */
+/** Sorts by host, service and metric. */
 export const sortedTracks = ({ tracks }: HostTracks): HostTrack[] => [...tracks.keys()].sort().map((key) => tracks.get(key)!);
 
 function sumAt({ points, stepMs }: HostTracks, slot: number, fromMs: number, toMs: number): number {
@@ -100,13 +100,13 @@ function sumAt({ points, stepMs }: HostTracks, slot: number, fromMs: number, toM
   return sum;
 }
 
-/** Windows of a host in a span of swarm time. */
+/** Returns the number of a host's windows in a span of swarm time. */
 export function secondsHeard(all: HostTracks, host: string, fromMs: number, toMs: number): number {
   const heard = all.tracks.get(keyOf(host, '', HEARD));
   return heard === undefined ? 0 : sumAt(all, heard.slot + 1, fromMs, toMs);
 }
 
-/** Over a span of swarm time; null = not measured. A counter that a window leaves out did not count. */
+/** Returns the mean over a span of swarm time, or null if nothing was measured. A counter that a window omits counts as zero. */
 export function meanOfTrack(all: HostTracks, { host, kind, slot }: HostTrack, fromMs: number, toMs: number): number | null {
   const samples = kind === 'counter' ? secondsHeard(all, host, fromMs, toMs) : sumAt(all, slot + 1, fromMs, toMs);
   return samples === 0 ? null : sumAt(all, slot, fromMs, toMs) / samples / PARTS;

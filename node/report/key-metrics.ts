@@ -13,7 +13,7 @@ export interface KeyMetric {
 }
 
 const QUALITY_PER_TYPE_MAX = 2;
-/** With the three request metrics, this fills one row of tiles on a desktop. */
+/** Together with the three request metrics, this fills one row of tiles on a desktop. */
 const QUALITY_MAX = 3;
 
 const latencyMetric = (p95Ms: number | null, detail: string): KeyMetric =>

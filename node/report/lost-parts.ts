@@ -1,5 +1,5 @@
-// Seconds of which a part was never handed over: the samples of a worker that died since its last delta, and those of a
-// node that died before it closed its window. The window that follows says so among its taints.
+// Taint reasons for a second whose data is partly lost: a worker died since its last delta, or a node died before it
+// closed its window. The next window includes the reason among its taints. These strings are part of the wire format.
 
 export const LOST_PART = { worker: 'worker died', node: 'node restarted' } as const;
 

@@ -1,17 +1,17 @@
-// What a load node tells of its whole machine, other programs included. These rows travel among a window's series and
-// are no metrics: the aggregate and outputs pass them over, and only metrics/nodes.ts reads them. They have no tags and
-// only whole numbers, since every window of every node carries them.
+// The rows in which a load node reports the usage of its whole machine, including other programs. They are sent among a
+// window's series but are not metrics: the aggregate and the outputs skip them, and only metrics/nodes.ts reads them.
+// They have no tags and only integer values, because every window of every node carries them.
 
 import type { Series } from './stats-types.ts';
 
 const PREFIX = 'machine:';
 
 export const MACHINE_ROW = {
-  /** Rates: of the ticks of all cores, and of the MiB installed. */
+  /** Rates, relative to the ticks of all cores or to the installed MiB. */
   busy: `${PREFIX}busy`,
   steal: `${PREFIX}steal`,
   memory: `${PREFIX}memory`,
-  /** Counters: bytes, and packets. */
+  /** Counters of bytes and of packets. */
   in: `${PREFIX}in`,
   out: `${PREFIX}out`,
   drops: `${PREFIX}drops`,

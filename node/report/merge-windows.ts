@@ -1,7 +1,8 @@
-// Merges the windows of a large swarm on their way to the voters. Windows of the same place and second form a group. The
-// first window of a group, its carrier, holds the sums of all additive series. Every window keeps what belongs to its
-// node: times, health, taint, load, errors, gauges and machine rows. Each result is a valid window, and folding a whole
-// group gives the same statistics as folding its raw windows. A group therefore counts completely or not at all.
+// Merges the windows of a large swarm on their way to the voters. Windows of the same location and second form a group.
+// The first window of a group, its carrier, holds the sums of all additive series. Every window keeps the data that
+// belongs to its node: times, health, taint, load, errors, gauges and machine rows. Each result is a valid window, and
+// aggregating a whole group gives the same statistics as aggregating its raw windows, so a group counts completely or
+// not at all.
 
 import type { NodeId, WindowFrame } from '../core/messages.ts';
 import { createHistogram, encode, extremesOf, type Histogram, mergeEncoded, release } from './histogram.ts';
@@ -17,20 +18,23 @@ export interface NodeWindow {
   readonly frame: WindowFrame;
 }
 
-/** Counts completely or not at all, and must keep its order. A group of one is an unchanged window. */
+/** A group counts completely or not at all, and must keep its order. A group of one is an unchanged window. */
 export type WindowGroup = readonly NodeWindow[];
 
 export interface MergeRules {
-  /** Equal for nodes with the same place labels. Null for nodes whose windows are never merged: scouts and strangers. */
+  /**
+   * Returns the same key for nodes with the same location labels, and null for nodes whose windows are never merged:
+   * scouts and unknown nodes.
+   */
   readonly placeOf: (node: NodeId) => string | null;
-  /** Whether this claim of the node is expected to win (P3). Samples cannot be taken out of a sum. */
+  /** Returns true if this claim of the node is expected to win (P3), because samples cannot be removed from a sum. */
   readonly isSettled: (claimId: string, node: NodeId) => boolean;
-  /** Before the start, a node may still be on its own clock. Null while no start is decided. */
+  /** Before T0, a node can still be using its own clock. Null until the start has been decided. */
   readonly t0SwarmMs: number | null;
 }
 
 export const MERGE_BOUNDS = {
-  /** A larger group saves little more, and more windows are sent again when it is refused. */
+  /** A larger group saves little more, and more windows must be resent if it is rejected. */
   windowsMax: 256,
   /** A group must fit one message. */
   bytesMax: 2 * 1024 * 1024,
@@ -100,7 +104,8 @@ function mergeCandidates(candidates: readonly Candidate[]): WindowGroup[] {
       return { node, frame: { number: frame.number, payload: encodeWindow({ ...window, series }) } };
     });
     const bytes = group.reduce((sum, { frame }) => sum + frame.payload.length, 0);
-    // The sums, or the marker alone, can push a window over a bound of the codec, and one unreadable window voids its group.
+    // The sums, or even the marker, can push a window over a limit of the codec, and one unreadable window invalidates
+    // its group.
     if (bytes <= MERGE_BOUNDS.bytesMax && group.every(({ frame }) => decodeWindow(frame.payload).ok)) return [group];
   }
   const half = Math.ceil(size / 2);
@@ -115,7 +120,7 @@ function isMergeable(node: NodeId, window: Window, { isSettled, t0SwarmMs }: Mer
   return load.every(({ claims }) => claims.every((claimId) => isSettled(claimId, node))) && series.every(isSummable);
 }
 
-/** No node reaches this in a second. Sums of larger values could overflow, which would spoil the whole group. */
+/** No node reaches this value in one second. Sums of larger values could overflow, which would invalidate the whole group. */
 const VALUE_MAX = Number.MAX_SAFE_INTEGER / MERGE_BOUNDS.windowsMax;
 
 function isSummable({ data }: Series): boolean {
@@ -127,11 +132,11 @@ function isSummable({ data }: Series): boolean {
 const byNodeAndNumber = (left: NodeWindow, right: NodeWindow): number =>
   left.node === right.node ? left.frame.number - right.frame.number : left.node < right.node ? -1 : 1;
 
-/** Every window is in exactly one group. The windows must be distinct. Unreadable ones come back unchanged. */
+/** Puts every window into exactly one group. The windows must be distinct. Unreadable ones are returned unchanged. */
 export function mergeWindows(windows: readonly NodeWindow[], rules: MergeRules): WindowGroup[] {
   const unchanged: WindowGroup[] = [];
   const merged: WindowGroup[] = [];
-  // One place at a time, because decoded windows that live long are expensive to collect.
+  // Processes one location at a time, because long-lived decoded windows are expensive to garbage-collect.
   for (const [place, ofPlace] of Map.groupBy(windows, ({ node }) => rules.placeOf(node))) {
     const candidates: Candidate[] = [];
     for (const { node, frame } of ofPlace) {

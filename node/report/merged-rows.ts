@@ -1,6 +1,6 @@
-// How a merged window (merge-windows.ts) is recognized. Its first series is a marker with its position in its group and
-// the size of that group, so that a reader of stored windows can tell whether a group is complete. The marker is no
-// metric: the aggregate and the outputs skip it.
+// Identifies merged windows (merge-windows.ts). The first series of a merged window is a marker with its position in
+// its group and the group's size, so that a reader of stored windows can check that a group is complete. The marker is
+// not a metric; the aggregate and the outputs skip it.
 
 import { isMachineRow } from './machine-rows.ts';
 import { SESSION_ROW } from './session-rows.ts';
@@ -22,7 +22,7 @@ export const mergeMarker = ({ position, size }: GroupPosition): Series => ({
 
 export const isMergeMarker = ({ metric }: Series): boolean => metric === MARKER;
 
-/** Null for a raw window. */
+/** Returns null for a raw window. */
 export function groupPositionOf({ series: [first] }: Window): GroupPosition | null {
   if (first === undefined || !isMergeMarker(first) || first.data.kind !== 'rate') return null;
   return { position: first.data.pass, size: first.data.total };
@@ -30,6 +30,6 @@ export function groupPositionOf({ series: [first] }: Window): GroupPosition | nu
 
 export const isMerged = (window: Window): boolean => groupPositionOf(window) !== null;
 
-/** In a merged window, such a series is the sum over the group and says nothing about the window's own node. */
+/** In a merged window, an additive series is the sum over the group and does not describe the window's own node. */
 export const isAdditive = (series: Series): boolean =>
   series.data.kind !== 'gauge' && !isMachineRow(series) && series.metric !== SESSION_ROW.meetings;

@@ -1,7 +1,7 @@
-// What one node has counted since it started, as metric families of the outside (counters, gauges, classic histograms):
-// windows go in, and scrape, remote write and OTLP read it. Cumulative on purpose: a batch that is lost, refused or
-// dropped costs resolution and never a count. Bounded: beyond the bounds samples go to a series {overflow="true"} of
-// their family and are counted. What a name means outside is metric-names.ts.
+// Accumulates one node's windows as exported metric families (counters, gauges and classic histograms), which the
+// scrape endpoint, remote write and OTLP read. The values are cumulative, so a lost or rejected batch costs resolution
+// but never a count. Beyond the limits, samples go to the series {overflow="true"} of their family and are counted. The
+// exported names are defined in metric-names.ts.
 
 import { BUILTIN_METRICS, isLoadLevel, METRIC } from './builtin-metrics.ts';
 import { addToBuckets, toUnits, UNITS_PER_VALUE } from './histogram.ts';
@@ -14,39 +14,39 @@ import type { MetricDeclaration, MetricKind, Series, Tags, Window } from './stat
 import { BYTES_PER_MB } from './units.ts';
 
 export const FAMILY_BOUNDS = {
-  /** A histogram is 23 lines of a scrape: the worst page is some megabytes. */
+  /** A histogram takes 23 lines of a scrape, so the largest page is a few megabytes. */
   seriesMax: 2_000,
-  /** Programs may invent metric names. */
+  /** User programs can create any number of metric names. */
   familiesMax: 500,
 } as const;
 
 export interface Buckets {
-  /** One for each bound, and one for what is above the last: not cumulative. */
+  /** One count for each boundary, and one for values above the last. The counts are not cumulative. */
   readonly counts: number[];
   count: number;
-  /** Thousandths of the unit inside, so that adding is exact. */
+  /** In thousandths of the internal unit, so that addition is exact. */
   sumUnits: number;
 }
 
 export interface FamilySeries {
   readonly labels: readonly Label[];
-  /** Of counters and gauges, in the unit outside. */
+  /** The value of a counter or gauge, in the exported unit. */
   value: number;
-  /** Of histograms. */
+  /** Null unless the series is a histogram. */
   readonly buckets: Buckets | null;
 }
 
 export interface Family {
-  /** Without `_total`. */
+  /** The name without `_total`. */
   readonly name: string;
   readonly type: 'counter' | 'gauge' | 'histogram';
   readonly unit: string;
   readonly help: string;
   readonly scale: number;
-  /** In the unit outside; empty but for histograms. */
+  /** Bucket boundaries in the exported unit; empty unless the family is a histogram. */
   readonly bounds: readonly number[];
   readonly boundsUnits: readonly number[];
-  /** The metric and part that made it: another one of the same name outside is refused. */
+  /** The metric and part that created the family. Another metric with the same exported name is rejected. */
   readonly origin: string;
   readonly series: Map<string, FamilySeries>;
 }
@@ -59,7 +59,7 @@ export interface MetricFamilies {
 }
 
 export interface FamiliesInit {
-  /** Of the run's endpoint types, once they are known; those of every run are known here. */
+  /** Returns the declarations of the run's endpoint types once they are known. The built-in metrics need none. */
   readonly declarations: () => ReadonlyMap<string, MetricDeclaration>;
   readonly seriesMax?: number;
 }
@@ -77,25 +77,25 @@ const OWN = {
   socketDrops: 'node_socket_drops',
 } as const;
 
-/** About the node itself. */
+/** Metrics about the node itself. */
 const OWN_METRICS: readonly MetricDeclaration[] = [
-  { name: OWN.overflow, kind: 'counter', unit: 'count', help: 'samples that got no series of their own because there are too many' },
+  { name: OWN.overflow, kind: 'counter', unit: 'count', help: 'samples that got no separate series because there are too many series' },
   { name: OWN.windows, kind: 'counter', unit: 'count', help: 'windows (seconds) that this node closed' },
-  { name: OWN.tainted, kind: 'counter', unit: 'count', help: 'windows that the generator itself spoiled' },
-  { name: OWN.cpu, kind: 'gauge', unit: 'count', help: 'cores that node and workers used in the last window' },
-  { name: OWN.memory, kind: 'gauge', unit: 'bytes', help: 'memory of node and workers' },
-  { name: OWN.loopDelay, kind: 'gauge', unit: 'ms', help: 'longest delay of an event loop in the last window' },
-  { name: OWN.lateness, kind: 'gauge', unit: 'ms', help: 'how late the generator started things in the last window, 99th percentile' },
+  { name: OWN.tainted, kind: 'counter', unit: 'count', help: 'windows that are tainted because the load generator was overloaded' },
+  { name: OWN.cpu, kind: 'gauge', unit: 'count', help: 'CPU cores that the node and its workers used in the last window' },
+  { name: OWN.memory, kind: 'gauge', unit: 'bytes', help: 'memory of the node and its workers' },
+  { name: OWN.loopDelay, kind: 'gauge', unit: 'ms', help: 'longest event loop delay in the last window' },
+  { name: OWN.lateness, kind: 'gauge', unit: 'ms', help: "99th percentile of the load generator's start lateness in the last window" },
   { name: OWN.socketDrops, kind: 'counter', unit: 'count', help: 'datagrams that the kernel dropped at sockets of this node' },
 ];
 const OWN_BY_NAME: ReadonlyMap<string, MetricDeclaration> = new Map(OWN_METRICS.map((each) => [each.name, each]));
 
-/** Every output says it of its node, whatever was counted: no metric of a run may be called so. */
+/** Every output exports this metric for its node, so no metric of a run may have this name. */
 export const NODE_INFO = 'quilt_node_info';
 
 export function createFamilies({ declarations, seriesMax = FAMILY_BOUNDS.seriesMax }: FamiliesInit): MetricFamilies {
   const all: MetricFamilies = { families: new Map(), declarations, seriesMax, seriesCount: 0 };
-  // First of all, so that they have their place and their name whatever a run invents.
+  // These families are created first, so that a run's metrics cannot take their slots or names.
   for (const { name, kind } of OWN_METRICS) familyOf(all, name, kind, '');
   return all;
 }
@@ -181,7 +181,7 @@ function absorbSeries(all: MetricFamilies, { metric, tags, data }: Series): void
   buckets.sumUnits += toUnits(data.sum);
 }
 
-/** A group of which this window says nothing has nobody active any more. */
+/** A group that this window does not mention has no active endpoints. */
 function absorbLoad(all: MetricFamilies, window: Window): void {
   for (const metric of [METRIC.active, METRIC.planned]) {
     const family = familyOf(all, metric, 'gauge', '');
@@ -196,7 +196,7 @@ function absorbLoad(all: MetricFamilies, window: Window): void {
   }
 }
 
-/** Adds one closed window of this node. Each once: there is no memory of numbers here. */
+/** Adds one closed window of this node. Duplicates are not detected, so each window must be added only once. */
 export function absorbWindow(all: MetricFamilies, window: Window): void {
   const { health } = window;
   addCounter(all, OWN.windows, {}, 1);
@@ -212,5 +212,5 @@ export function absorbWindow(all: MetricFamilies, window: Window): void {
     if (!isLoadLevel(series) && !isPair(series) && !isSessionRow(series) && !isMachineRow(series)) absorbSeries(all, series);
 }
 
-/** Sum of a histogram in the unit outside. */
+/** Returns the sum of a histogram in the exported unit. */
 export const sumOf = (family: Family, buckets: Buckets): number => (buckets.sumUnits * family.scale) / UNITS_PER_VALUE;

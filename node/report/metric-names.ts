@@ -1,15 +1,15 @@
-// How a metric of a run is called, and in which unit it is told, outside: Prometheus' rules (prefix, base units, unit
-// as the last word) for scrape, remote write and OTLP alike, so that a board works with any of them. The counters'
-// `_total` is the exposition's and not here. Bounds of histograms are a fixed set for each unit: buckets that differ
-// between nodes or versions could not be added up.
+// Defines the exported name and unit of each metric. Scraping, remote write and OTLP all follow the Prometheus
+// conventions (a prefix, base units, and the unit as the last word), so one dashboard works with any of them. The
+// `_total` suffix of counters is added at exposition. Histogram boundaries are fixed for each unit, because buckets
+// that differ between nodes or versions cannot be summed.
 
 import type { MetricKind, MetricUnit, Tags } from './stats-types.ts';
 
 export interface OutsideName {
   readonly name: string;
-  /** Last word of the name, or '' when the unit is not in it. */
+  /** The last word of the name, or '' if the name has no unit. */
   readonly unit: string;
-  /** Outside value = value inside x scale. */
+  /** The factor from the internal value to the exported value. */
   readonly scale: number;
 }
 
@@ -26,8 +26,8 @@ const UNITS: Readonly<Record<MetricUnit, { readonly word: string; readonly scale
 const clean = (text: string): string => text.replaceAll(/[^a-zA-Z0-9_]/g, '_');
 
 /**
- * `http_req_duration` in ms is `quilt_http_req_duration_seconds`; `cost_usd` says its unit already. The unit of a rate
- * is that of its two counters: none.
+ * `http_req_duration` in ms becomes `quilt_http_req_duration_seconds`. A name that already contains its unit, such as
+ * `cost_usd`, gets no suffix. A rate is exported as two counters without a unit.
  */
 export function outsideName(metric: string, kind: MetricKind, unit: MetricUnit): OutsideName {
   const { word, scale } = UNITS[kind === 'rate' ? 'count' : unit];
@@ -38,7 +38,8 @@ export function outsideName(metric: string, kind: MetricKind, unit: MetricUnit):
 }
 
 /**
- * Outside values, ascending: twenty, and one more for what is above. A histogram costs so many series at the receiver.
+ * Twenty boundaries in ascending order, in the exported unit, plus an implicit bucket above them. Each bucket costs one
+ * series at the receiver.
  */
 const BOUNDS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 1000, 3600];
 const BOUNDS_MOS = [1, 1.25, 1.5, 1.75, 2, 2.25, 2.5, 2.75, 3, 3.25, 3.5, 3.6, 3.75, 3.9, 4, 4.1, 4.2, 4.3, 4.4, 4.5];
@@ -53,12 +54,12 @@ export function boundsOf(unit: MetricUnit): readonly number[] {
 
 export type Label = readonly [name: string, value: string];
 
-/** Longer ones would only be refused by the receiver, with everything beside them. */
+/** The receiver would reject a longer value, together with the rest of the batch. */
 const LABEL_LENGTH_MAX = 256;
-/** What the node itself says of a series, and what the formats use: a tag of that name gets another. */
+/** Label names that the node or the formats use. A tag with one of these names is renamed. */
 const RESERVED: ReadonlySet<string> = new Set(['le', 'quantile', 'node', 'vendor', 'region', 'run', 'job', 'instance']);
 
-/** Tags as labels, sorted by name. Different tags never become one label. */
+/** Converts tags to labels, sorted by name. Different tags never map to the same label. */
 export function labelsOf(tags: Tags): Label[] {
   const labels = new Map<string, string>();
   for (const tag of Object.keys(tags).sort()) {
@@ -67,6 +68,6 @@ export function labelsOf(tags: Tags): Label[] {
     while (labels.has(name)) name += '_';
     labels.set(name, (tags[tag] ?? '').slice(0, LABEL_LENGTH_MAX));
   }
-  // By code units, as remote write wants them; a locale would put capitals elsewhere.
+  // Remote write requires the order of code units; a locale would sort capital letters differently.
   return [...labels].sort(([left], [right]) => (left < right ? -1 : 1));
 }

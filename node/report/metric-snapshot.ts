@@ -1,16 +1,16 @@
-// One moment of a node's metric families, with what tells its series from those of other nodes: what every output that
-// sends or shows a node's own figures is given, and the flat list of samples that text and remote write have in common
-// (histograms as Prometheus has them: cumulative buckets, count, sum).
+// A snapshot of a node's metric families, with the labels that distinguish its series from those of other nodes. Every
+// output of per-node metrics receives it. This file also flattens a family to the samples that the text format and
+// remote write share, with histograms in Prometheus form: cumulative buckets, count and sum.
 
 import { type Family, sumOf } from './metric-families.ts';
 import type { Label } from './metric-names.ts';
 
 export interface MetricSource {
-  /** PeerId: unique. */
+  /** The node's PeerId, which is unique. */
   readonly id: string;
-  /** What people call it; may be the same for two nodes. */
+  /** The display name, which two nodes can share. */
   readonly name: string;
-  /** Empty when not known. */
+  /** Empty if unknown. */
   readonly vendor: string;
   readonly region: string;
 }
@@ -18,15 +18,15 @@ export interface MetricSource {
 export interface MetricSnapshot {
   readonly families: readonly Family[];
   readonly source: MetricSource;
-  /** Empty until the node knows its run. */
+  /** Empty until the node has joined a run. */
   readonly run: string;
   readonly version: string;
-  /** Wall clock, ms: when counting began, and now. */
+  /** Wall-clock times in ms: when counting began, and when the snapshot was taken. */
   readonly startWallMs: number;
   readonly wallMs: number;
 }
 
-/** Labels of every series of a node; what is not known is left out. */
+/** Returns the labels that every series of a node has. Unknown values are omitted. */
 export const sourceLabels = ({ source, run }: Pick<MetricSnapshot, 'source' | 'run'>): Label[] =>
   (
     [
@@ -43,7 +43,7 @@ export interface Sample {
   readonly value: number;
 }
 
-/** 0.5, 1, 1000000 - and `+Inf`, as the text formats spell it. */
+/** Formats a number as the text formats require: 0.5, 1, 1000000 or `+Inf`. */
 export function numberText(value: number): string {
   if (Number.isFinite(value)) return String(value);
   if (Number.isNaN(value)) return 'NaN';

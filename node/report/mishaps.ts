@@ -1,6 +1,5 @@
-// What happened to the generator at one moment and is told nowhere in the log: a process that stood still, a worker that
-// died. Windows know it of their own second; here it becomes events of the report, with their time and how long they
-// lasted.
+// Incidents of the load generator that the swarm's log does not record: a stalled process or a dead worker. Windows
+// report them for their own second, and this file turns them into report events with a time and a duration.
 
 import type { NodeId } from '../core/messages.ts';
 import { LOST_PART } from './lost-parts.ts';
@@ -10,16 +9,16 @@ import { formatDuration } from './units.ts';
 
 export interface Mishap {
   readonly node: NodeId;
-  /** Swarm time of its end. */
+  /** Swarm time at which the incident ended. */
   readonly atMs: number;
   readonly is: 'worker died' | 'stood still';
-  /** It lasted so long. */
+  /** Duration of the incident. */
   readonly ms: number;
 }
 
-/** Shorter pauses are in the figures, and their windows are tainted. */
+/** Shorter stalls appear only in the metrics and as tainted windows. */
 export const STILL_MS_MIN = 2000;
-/** Of a run; further ones are the same again. */
+/** Maximum per run. Further incidents would only repeat these. */
 const MISHAPS_MAX = 200;
 
 export const stoodStill = (name: string, ms: number): string => `${name} was unresponsive for ${formatDuration(ms)}`;
@@ -33,7 +32,7 @@ export function noteMishaps(mishaps: Mishap[], node: NodeId, { startMs, duration
 
 export function mishapEvents(mishaps: readonly Mishap[], names: ReadonlyMap<NodeId, string>): (Note & { readonly atSwarmMs: number })[] {
   const sorted = [...mishaps].sort((left, right) => left.atMs - right.atMs);
-  // One pause shows in the window of the node, and in that of the first word of its workers.
+  // One stall appears both in the node's window and in the window with the next message from its workers.
   const single = sorted.filter(
     ({ node, atMs, is, ms }, index) =>
       is !== 'stood still' || !sorted.slice(0, index).some((other) => other.node === node && other.is === is && other.atMs > atMs - ms),

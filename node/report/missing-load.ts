@@ -1,8 +1,7 @@
-// Load that no node ran, by group: what the plan wanted active against what the shards with an owner planned for, second
-// by second. It does not look at what was active: endpoints may be over before their time, and whether that is well is
-// for thresholds and errors to say. A second that a lost node measured and nobody else has counts as missing too. What
-// is shorter than the windows can tell is left out: they follow each node's estimate of swarm time, which moves a
-// little, so that there are gaps between them where the load had none.
+// Finds load that no node ran, by comparing each group's planned endpoints with those of the assigned shards, second by
+// second. It ignores the active endpoints: they can end early, which is for thresholds and errors to report. A second
+// whose only data was lost with a node also counts as missing. Gaps below the resolution of the windows are ignored,
+// because each node's estimate of swarm time shifts slightly and leaves gaps between windows where the load had none.
 
 import type { Aggregate } from './aggregate.ts';
 import type { Gap } from './aggregate-read.ts';
@@ -11,27 +10,27 @@ import { LOST_PART } from './lost-parts.ts';
 import type { NodeFacts, SummaryFacts } from './summary-facts.ts';
 
 export interface MissingLoad {
-  /** Of the group's planned endpoint time, 0 to 1. */
+  /** Missing fraction of the group's planned endpoint time, from 0 to 1. */
   readonly share: number;
   readonly seconds: number;
-  /** Most endpoints that were missing at once. */
+  /** The largest number of endpoints that were missing at the same time. */
   readonly endpoints: number;
 }
 
-/** Nodes tell their levels once a second, each at a moment of its own, and in the window that closes after it. */
+/** Time uncertainty of the levels. Each node reports them once a second at its own moment, in the next window that closes. */
 const BLUR_MS = 2000;
-/** Of what is planned: less is how far the clocks of nodes may move against one another in a second. */
+/** Fraction of the planned load. Less than this can be caused by the drift between the nodes' clocks in one second. */
 const MISSING_SHARE_MIN = 0.01;
 
 interface Second {
-  /** In the middle of it. */
+  /** The planned load in the middle of the second. */
   readonly planned: number;
-  /** The least that was planned about it: what only begins or ends then is not missed. Zero = nothing can be said. */
+  /** The lowest planned load around the second, so that load which is just starting or ending is not missing. Zero means unknown. */
   readonly least: number;
   readonly missing: number;
 }
 
-/** Groups of which nothing is missing, and runs whose plan is not known by group, are left out; so are `excused` times. */
+/** Omits groups without missing load and the `excused` periods. The result is empty if the plan by group is unknown. */
 export function missingLoad(
   { timeline }: Pick<Aggregate, 'timeline'>,
   { t0SwarmMs, endSwarmMs, plannedCurve }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'plannedCurve'>,
@@ -66,13 +65,13 @@ export function missingLoad(
   return found;
 }
 
-/** What dies takes its load with it. A node that lived on may well have run the load of which its windows are missing. */
+/** A node that dies loses its load, but a surviving node may have run the load whose windows are missing. */
 export function hasGapsOfLiving(gaps: readonly Gap[], nodes: readonly Pick<NodeFacts, 'node' | 'state'>[]): boolean {
   const living = new Set(nodes.flatMap(({ node, state }) => (state === 'finished' ? node : [])));
   return gaps.some(({ node, isPart }) => !isPart && living.has(node));
 }
 
-/** Whether a node that had load was restarted, or one of the `lost` nodes sent its last window before the load ended. */
+/** Returns true if a node that had load was restarted, or one of the `lost` nodes sent its last window before the load ended. */
 export function hasDiedUnderLoad(
   { nodes, tainted }: Pick<Aggregate, 'nodes' | 'tainted'>,
   lost: readonly Pick<NodeFacts, 'node'>[],
@@ -85,10 +84,10 @@ export function hasDiedUnderLoad(
   );
 }
 
-/** Less than half an endpoint is the edge of a window. */
+/** Less than half an endpoint is an artifact of a window boundary. */
 const isMissing = ({ least, missing }: Second): boolean => missing >= Math.max(0.5, least * MISSING_SHARE_MIN);
 
-/** What is missing to the last moment of which something can be said was missing in those beside it as well. */
+/** Sums the missing load. A gap that reaches the last second with a known plan is extended into the adjacent unknown seconds. */
 function sumOf(seconds: readonly Second[], pointMs: number): { missing: number; points: number; endpoints: number } {
   const gone = { missing: 0, points: 0, endpoints: 0 };
   const isEdge = (at: number): boolean => (seconds[at]?.least ?? 1) === 0 && (seconds[at]?.planned ?? 0) > 0;
@@ -97,7 +96,8 @@ function sumOf(seconds: readonly Second[], pointMs: number): { missing: number; 
     if (!isMissing(seconds[from]!)) continue;
     let to = from;
     while (to < seconds.length && isMissing(seconds[to]!)) to += 1;
-    // A node that stood still tells the level that it had afterwards, which may fill one second of a hole: the halves are one.
+    // A stalled node reports the level that it had after the stall, which can fill one second of a gap. The two halves
+    // are one gap.
     const isHalf = to - from === 2 && (isPairAt(from - 3) || isPairAt(to + 1));
     if ((to - from) * pointMs > BLUR_MS || isHalf) {
       let [first, last] = [from, to];

@@ -1,4 +1,4 @@
-// Sum, mean and median, for all of the report. Of no values each is 0.
+// Sum, mean and median. Each returns 0 for an empty list.
 
 export function sum(values: readonly number[]): number {
   let total = 0;

@@ -1,8 +1,10 @@
-// Stretches in which a target answered nobody: from one success of a group's requests to the next, or to the end of the
-// group's load, with failures between or with answers that had waited all that time. Shares over the whole run do not
-// tell a target that fails now and then from one that is dead. Requests are what the endpoint types call so
-// (request-tally.ts), all kinds of a group together. Seconds without a request say nothing either way, so a hang that
-// shows only when its requests time out is as long as it was; seconds for which no load was planned do not count.
+// Finds outages: periods from one successful request of a group to the next, or to the end of its load, with only
+// failures in between or with responses that waited the whole time. A failure rate over the whole run cannot
+// distinguish a target that fails occasionally from one that is down. All request kinds of a group count together
+// (request-tally.ts).
+//
+// Seconds without a request count neither way, so a hang that only shows when its requests time out gets its full
+// length. Seconds without planned load do not count.
 
 import { plannedFromCurve } from '../plan/planned.ts';
 import type { Aggregate } from './aggregate.ts';
@@ -12,20 +14,20 @@ import type { SummaryFacts } from './summary-facts.ts';
 import { type Point, type PointCell, rollupKey } from './timeline.ts';
 
 export interface Outage {
-  /** From T0; nothing succeeded in between. */
+  /** Time since T0 at which the outage began. */
   readonly fromMs: number;
-  /** Null = nothing did to the end of the load. */
+  /** Null if the outage lasted until the end of the load. */
   readonly toMs: number | null;
   readonly failures: number;
-  /** The fault under which it began. */
+  /** The fault during which the outage began. */
   readonly fault?: string;
 }
 
 const OUTAGE_MS_MIN = 3000;
 const FAILURES_MIN = 3;
-/** Of a group's highest planned number: what the last few endpoints of a ramp meet may be their own trouble. */
+/** Fraction of a group's planned peak. Below it, failures of the last few endpoints of a ramp can be their own problem. */
 const FEW_SHARE = 0.2;
-/** A target that fails now and then also fails several times in a row: less probable runs of failures are no chance. */
+/** A target that fails occasionally also fails several times in a row. A run of failures counts only if it is less probable than this. */
 const CHANCE_MAX = 1e-4;
 
 interface Counted {
@@ -33,7 +35,10 @@ interface Counted {
   readonly succeeded: number;
 }
 
-/** Points in which the generator was overloaded on at least half of the nodes: what fails then may be its own doing. */
+/**
+ * Returns the points in which the generator was overloaded on at least half of the nodes, so that it may have caused
+ * the failures itself.
+ */
 export function doubtfulPoints({ timeline, tainted, nodes }: Pick<Aggregate, 'timeline' | 'tainted' | 'nodes'>): ReadonlySet<number> {
   const windows = new Map<number, number>();
   for (const { startMs } of tainted) {
@@ -46,14 +51,14 @@ export function doubtfulPoints({ timeline, tainted, nodes }: Pick<Aggregate, 'ti
 
 interface Moment extends Counted {
   readonly key: number;
-  /** Of what was answered here, the longest wait. */
+  /** The longest latency of the responses in this point. */
   readonly longestMs: number;
 }
 
 const longestOf = ({ open, packed }: Extract<PointCell, { kind: 'trend' }>): number =>
   Math.max((open?.maxUnits ?? 0) / UNITS_PER_VALUE, ...packed.map(({ extremes }) => extremes.max));
 
-/** A group's requests of all kinds, point by point. */
+/** Returns the counts of a group's requests of all kinds for each point. */
 function momentsOf(points: readonly (readonly [number, Point])[], rules: RequestRules, group: string): Moment[] {
   const ofRollups = [...rules].map(([metric, of]) => [rollupKey(metric, group), of] as const);
   return points.map(([key, point]) => {
@@ -64,7 +69,7 @@ function momentsOf(points: readonly (readonly [number, Point])[], rules: Request
       if (cell === undefined) continue;
       for (const { part, isEachJudged } of of) {
         if (cell.kind === 'trend') longestMs = Math.max(longestMs, part === 'latency' ? longestOf(cell) : 0);
-        // An attempt that is repeated is counted and not judged.
+        // A retried attempt is counted, but not evaluated as a success or failure.
         else if (part !== 'count' || isEachJudged) addSums(sums, part, cell);
       }
     }
@@ -73,24 +78,24 @@ function momentsOf(points: readonly (readonly [number, Point])[], rules: Request
   });
 }
 
-/** Whether so many failures in a row say more than that the target fails now and then. */
+/** Returns true if this many consecutive failures are unlikely at the target's usual failure rate. */
 function isNoChance(failures: number, total: Counted): boolean {
   const others = total.failed - failures;
   return failures >= FAILURES_MIN && (others / Math.max(1, others + total.succeeded)) ** failures < CHANCE_MAX;
 }
 
-/** Since the last success. */
+/** The period since the last success. */
 interface Stretch {
   readonly fromMs: number;
-  /** For which load was planned, or requests failed. */
+  /** The time in which load was planned or requests failed. */
   lastedMs: number;
-  /** Planned endpoints x ms. */
+  /** Planned endpoints multiplied by milliseconds. */
   levelMs: number;
   failures: number;
   isDoubtful: boolean;
 }
 
-/** By group, in order; groups without any are left out. */
+/** Returns the outages of each group in time order. Groups without outages are omitted. */
 export function outagesOf(
   aggregate: Pick<Aggregate, 'timeline' | 'groups' | 'tainted' | 'nodes'>,
   { t0SwarmMs, endSwarmMs, types, plannedCurve }: Pick<SummaryFacts, 't0SwarmMs' | 'endSwarmMs' | 'types' | 'plannedCurve'>,
@@ -124,7 +129,7 @@ interface Around {
 function outagesIn(moments: readonly Moment[], { pointMs, lengthMs, t0SwarmMs, levelAt, isDoubtful }: Around): Outage[] {
   const answered = moments.filter(({ succeeded }) => succeeded > 0);
   const [first, last] = [answered[0], answered.at(-1)];
-  // Who never answered anything was not away.
+  // A target that never responded had no outage; it was never up.
   if (first === undefined || last === undefined) return [];
   const sum = (count: (moment: Moment) => number): number => moments.reduce((total, moment) => total + count(moment), 0);
   const total = { failed: sum(({ failed }) => failed), succeeded: sum(({ succeeded }) => succeeded) };
@@ -132,7 +137,7 @@ function outagesIn(moments: readonly Moment[], { pointMs, lengthMs, t0SwarmMs, l
   const levelMax = Math.max(...moments.map(({ key }) => levelAt(key)));
   const outages: Outage[] = [];
   let open: Stretch = { fromMs: 0, lastedMs: 0, levelMs: 0, failures: 0, isDoubtful: false };
-  /** `longestMs`: of the first answers after it. Nobody had to wait through a time without requests. */
+  /** `longestMs` is the latency of the first responses after the period. A period without requests made no request wait. */
   const close = (toMs: number | null, longestMs: number): void => {
     const { fromMs, lastedMs, levelMs, failures } = open;
     const isHang = isSteady && !open.isDoubtful && failures === 0 && longestMs >= lastedMs;
@@ -143,7 +148,7 @@ function outagesIn(moments: readonly Moment[], { pointMs, lengthMs, t0SwarmMs, l
     const atMs = key * pointMs - t0SwarmMs;
     if (succeeded > 0) {
       close(atMs, longestMs);
-      // What failed beside the last successes probably failed after them.
+      // Failures in the same point as the last successes probably happened after them.
       const restMs = (pointMs * failed) / (failed + succeeded);
       open = {
         fromMs: atMs + pointMs - restMs,

@@ -1,18 +1,18 @@
-// The most endpoints at one time, planned and active. A window says of each group a level, taken once a second, and what
-// comes and goes between two of them is in none; so workers also tell the highest within their second (as the minimum
-// and maximum of a gauge, which nodes of 0.1.0 pass over). Here these are summed over the nodes, second by second. As
-// sums only grow, the highest of them does not depend on the order in which windows arrive.
+// Tracks the peak number of planned and active endpoints. A window samples each group's level once a second and misses
+// endpoints that start and end between two samples. Workers therefore also report the highest level within their
+// second, as the minimum and maximum of a gauge, which nodes of 0.1.0 ignore. These values are summed over the nodes
+// for each second. Sums only grow, so the peak does not depend on the order of the windows.
 
 import type { NodeId } from '../core/messages.ts';
 import { rememberedKeys } from './series.ts';
 
-/** Of the levels of all groups together: no group has this name. */
+/** The key for the level of all groups together. No group has this name. */
 export const ALL_GROUPS = '';
 
 export const PEAK_BOUNDS = {
-  /** Seconds kept of each level: a day. Of a longer run the first ones go, and a window that late is not added. */
+  /** Number of seconds kept for each level (one day). A longer run drops the oldest, and a window that late is not added. */
   secondsMax: 86_400,
-  /** What a node told last, of all levels: two of its windows may begin in the same second. */
+  /** Number of recent reports kept for each node, because two of its windows can begin in the same second. */
   toldMax: 500,
 } as const;
 
@@ -25,7 +25,7 @@ export interface Peaks {
 export const createPeaks = (): Peaks => ({ seconds: new Map(), told: new Map(), highest: new Map() });
 
 const levelKey = rememberedKeys((metric: string, group) => `${metric}\u001f${group}`);
-/** All nodes share these strings, of which each keeps `toldMax`. */
+/** The key strings are cached, because all nodes use the same ones and each keeps `reportsMax` of them. */
 const toldKeyOf = rememberedKeys((second: number, key) => `${key}\u001f${second}`);
 
 function entryOf<K, V>(map: Map<K, V>, key: K, make: () => V): V {
@@ -56,5 +56,5 @@ export function addPeak(peaks: Peaks, node: NodeId, startMs: number, metric: str
   peaks.highest.set(key, Math.max(peaks.highest.get(key) ?? 0, sum));
 }
 
-/** 0 when no window told of one. */
+/** Returns 0 if no window reported a level. */
 export const highestOf = (peaks: Peaks, metric: string, group: string): number => peaks.highest.get(levelKey(metric, group)) ?? 0;

@@ -75,7 +75,7 @@ it('accounts for a drifting target, which misleads intervals based on counts', (
   expect([found(first, second, 'http:buy p50')?.verdict, gate(first, second, budget)?.state]).toEqual(['cannot tell', 'chance']);
   const bare = { ...first, profile: null };
   expect([found(bare, second, 'http:buy p50')?.verdict, gate(bare, second, budget)?.state]).toEqual(['worse', 'fail']);
-  expect(compareRuns(bare, second).notes.join()).toContain('run 3 comes without its windows');
+  expect(compareRuns(bare, second).notes.join()).toContain('run 3 has no per-window data');
 });
 
 it('does not excuse a stall as noise', () => {
@@ -91,7 +91,7 @@ it('draws no conclusion from a tainted run', () => {
 it('reports a different scenario on the page, with its name escaped', () => {
   const other = { ...slower, label: '<img>', summary: { ...slower.summary, run: { ...slower.summary.run, scenario: '<img>' } } };
   const text = comparePage(base, [{ ...other, comparison: compareRuns(base, other), budget: null, warning: null }]);
-  expect(text).toContain('run 1 is of another scenario: shop');
+  expect(text).toContain('run 1 belongs to another scenario: shop');
   expect(text).not.toMatch(/<img|NaN/);
 });
 

@@ -1,6 +1,7 @@
-// Damage told from noise, for one figure. Its band is made of the calm readings before a fault, by median and median
-// deviation, so that an outlier among them does not blind it. A reading outside is nothing yet: damage is several close
-// together, or one far outside. Seconds without a reading say nothing either way, so sparse traffic takes longer to tell.
+// Distinguishes damage from noise in one signal. The normal range comes from the samples before a fault, using the
+// median and the median absolute deviation so that an outlier does not widen it. A single sample outside the range is
+// not damage unless it is far outside; several close together are. Seconds without a sample count neither way, so
+// sparse traffic takes longer to evaluate.
 
 import { mean } from '../numbers.ts';
 
@@ -12,35 +13,35 @@ export const METHOD =
 const BEFORE_MAX = 60;
 export const BEFORE_MIN = 3;
 const DEVIATIONS = 5;
-/** Makes a median deviation the standard deviation of a normal distribution. */
+/** Converts a median absolute deviation to the standard deviation of a normal distribution. */
 const MAD_TO_SIGMA = 1.4826;
 const OUTSIDE_MIN = 3;
 const INSIDE_TO_END = 5;
-/** Readings further apart are not one damage, although none lies between. */
+/** Samples that are further apart belong to separate episodes, even if there is no sample between them. */
 const GAP_MS_MAX = 35_000;
-/** That none of so many expected events comes has a chance of six in a million. */
+/** The probability that none of this many expected events occurs is six in a million. */
 const SILENCE_EVENTS_MIN = 12;
 
 export interface Reading {
-  /** Swarm time at which its point begins. */
+  /** Swarm time at which the sample's timeline point begins. */
   readonly atMs: number;
   readonly value: number;
-  /** Endpoints planned in all: with more of them, more is no damage. */
+  /** Total number of planned endpoints. A value that rises in proportion to it is not damage. */
   readonly load: number;
-  /** Numbers of endpoints that the value is proportional to: with fewer of them, less is no damage. */
+  /** Endpoint counts to which the value is proportional. A value that falls in proportion to them is not damage. */
   readonly sources?: readonly number[];
-  /** Of so few samples that it proves nothing alone. */
+  /** The value is based on too few measurements to be conclusive alone. */
   readonly isThin?: boolean;
 }
 
 export interface BandRule {
   readonly worse: 'more' | 'less';
-  /** The least width: the greater of this amount and this share of the usual. */
+  /** The minimum width is the greater of `least` and the fraction `leastShare` of the usual value. */
   readonly least: number;
   readonly leastShare: number;
-  /** So many widths from the usual, one reading is enough. */
+  /** A single sample counts as damage at this many widths from the usual value. */
   readonly far: number;
-  /** Values are numbers of events, which scatter at least as Poisson's do. */
+  /** The values are event counts, whose variance is at least that of a Poisson distribution. */
   readonly isCount?: true;
 }
 
@@ -50,7 +51,7 @@ export interface Band {
   readonly width: number;
   readonly load: number;
   readonly sources: readonly number[];
-  /** Most readings of zero in a row. */
+  /** Length of the longest run of zero samples. */
   readonly pause: number;
 }
 
@@ -58,15 +59,15 @@ export interface Episode {
   readonly fromMs: number;
   readonly toMs: number;
   readonly worst: number;
-  /** The longest time between two of its readings: no shorter calm after it means anything. */
+  /** The longest time between two samples of the episode. A shorter normal period after it does not prove recovery. */
   readonly gapMs: number;
 }
 
 const ascending = (values: readonly number[]): number[] => values.toSorted((left, right) => left - right);
-/** Of an even number the upper one: always a value that was read. */
+/** For an even count, returns the upper middle value, so the result is always an actual sample. */
 const medianOf = (values: readonly number[]): number => ascending(values)[Math.floor(values.length / 2)] ?? 0;
 
-/** Runs of readings that are zero. */
+/** Returns the runs of consecutive zero samples. */
 function pausesOf(readings: readonly Reading[]): Reading[][] {
   const pauses: Reading[][] = [];
   for (const [at, reading] of readings.entries()) {
@@ -77,16 +78,16 @@ function pausesOf(readings: readonly Reading[]): Reading[][] {
   return pauses;
 }
 
-/** Null: too little is known. Of failures none are usual then. */
+/** Returns null if there are too few samples. For failure counts, it assumes in that case that zero is normal. */
 export function bandOf(calm: readonly Reading[], rule: BandRule): Band | null {
   const before = calm.slice(-BEFORE_MAX);
   if (before.length < BEFORE_MIN && !(rule.isCount && rule.worse === 'more')) return null;
   const values = ascending(before.map(({ value }) => value));
   const trimmed = values.length < 10 ? values : values.slice(1, -1);
   const median = medianOf(values);
-  // The median of rare events is zero.
+  // The median of rare events is zero, so the trimmed mean is used.
   const usual = rule.isCount && median < DEVIATIONS ? mean(trimmed) : median;
-  // What a ramp explains is no scatter: a figure that falls is held to how it moves from one reading to the next.
+  // A ramp is not noise. For a signal where less is worse, the spread is estimated from successive differences.
   const steps = before.slice(1).map(({ value }, at) => Math.abs(value - before[at]!.value) / Math.SQRT2);
   const scatter = MAD_TO_SIGMA * medianOf(rule.worse === 'less' ? steps : values.map((value) => Math.abs(value - median)));
   const load = medianOf(before.map((reading) => reading.load));
@@ -100,7 +101,7 @@ export function bandOf(calm: readonly Reading[], rule: BandRule): Band | null {
 
 type Frame = Omit<Band, 'width' | 'pause'>;
 
-/** What the load of a reading makes of the usual. It only ever excuses. */
+/** Returns the factor by which a sample's load scales the usual value. It only ever makes the range more lenient. */
 function factorOf({ rule, load, sources }: Frame, reading: Reading): number {
   if (rule.worse === 'more') return load > 0 ? Math.max(1, reading.load / load) : 1;
   return sources.reduce((factor, usual, at) => (usual > 0 ? factor * Math.min(1, (reading.sources?.[at] ?? 0) / usual) : factor), 1);
@@ -109,18 +110,18 @@ function factorOf({ rule, load, sources }: Frame, reading: Reading): number {
 function excessOf(frame: Frame, reading: Reading): number {
   const factor = factorOf(frame, reading);
   if (frame.rule.worse === 'less') return frame.usual * factor - reading.value;
-  // Where nothing failed before, more load excuses no failure.
+  // If nothing failed before, a higher load does not excuse a failure.
   return frame.usual === 0 ? reading.value : reading.value / factor - frame.usual;
 }
 
-/** Where events are few, the band reaches down to none: then only the length of a silence tells. */
+/** With few events, the normal range includes zero, so only the length of a gap can indicate damage. */
 function silentOf(band: Band, readings: readonly Reading[]): ReadonlySet<Reading> {
   if (band.rule.worse !== 'less' || !band.rule.isCount) return new Set();
   const pauses = pausesOf(readings).map((pause) => pause.filter((reading) => factorOf(band, reading) >= 0.5));
   return new Set(pauses.filter(({ length }) => length > 2 * band.pause + 1 && length * band.usual >= SILENCE_EVENTS_MIN).flat());
 }
 
-/** In order, as `readings` must be. */
+/** Returns the episodes in time order. `samples` must be in time order. */
 export function episodesOf(band: Band, readings: readonly Reading[], stepMs: number): Episode[] {
   const { rule, width } = band;
   const silent = silentOf(band, readings);
@@ -136,7 +137,7 @@ export function episodesOf(band: Band, readings: readonly Reading[], stepMs: num
     runs.at(-1)?.push(reading);
     inside = 0;
   }
-  // A silence is two readings at least, and has been weighed against chance already.
+  // A gap has at least two samples, and was already tested for significance.
   const isFar = (reading: Reading): boolean =>
     silent.has(reading) || (reading.isThin !== true && excessOf(band, reading) >= rule.far * width);
   return runs

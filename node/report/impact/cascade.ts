@@ -1,5 +1,6 @@
-// The order in which hosts and their services followed a fault: each with the first of its figures that left its band.
-// A service that falls idle has followed as much as one that runs hot, and so has a host whose scout falls silent.
+// Determines the order in which hosts and their services reacted to a fault, each with its first metric that left the
+// normal range. A service that becomes idle counts as much as one that becomes busy, and so does a host whose scout
+// stops reporting.
 
 import { HEARD, type HostTrack, type HostTracks, meanOfTrack, sortedTracks } from '../host-tracks.ts';
 import type { BandRule } from './band.ts';
@@ -11,7 +12,7 @@ const STEPS_MAX = 30;
 
 export type HostSignal = Signal & Pick<CascadeStep, 'host' | 'service'>;
 
-/** Figures that do not scatter, and say most: of those that begin together they are told. */
+/** These metrics have no noise and are the most informative, so they are preferred among deviations that begin together. */
 const TELLING: Readonly<Record<string, BandRule>> = {
   [HEARD]: { worse: 'less', least: 0.5, leastShare: 0, far: Number.POSITIVE_INFINITY },
   process_count: { worse: 'less', least: 0.3, leastShare: 0, far: 3 },
@@ -20,14 +21,14 @@ const TELLING: Readonly<Record<string, BandRule>> = {
   host_oom_kills: RULES.drops,
 };
 
-/** Smaller moves are a host's daily life. */
+/** Smaller changes are normal on a host. */
 const LEAST: Readonly<Record<string, number>> = { percent: 0.15, bytes: 32e6, bps: 100_000, ms: 20, process_cpu: 0.1 };
 const FALLS = /^(host_(cpu|net_in|net_out|exporter_value)|process_(cpu|descriptors))$/;
 
 function rulesOf({ metric, kind, unit }: HostTrack): BandRule[] {
   const telling = TELLING[metric];
   if (telling !== undefined) return [telling];
-  // One now and then is what a busy network does.
+  // Occasional drops and retransmissions are normal on a busy network.
   if (/^host_(tcp|udp|net)_/.test(metric) && kind === 'counter') return [{ ...RULES.errors, least: 1.5 }];
   if (kind === 'counter') return metric === 'host_exporter_count' ? [RULES.errors, RULES.throughput] : [RULES.errors];
   const rule = { least: LEAST[metric] ?? LEAST[unit] ?? 5, leastShare: unit === 'percent' ? 0 : 0.4, far: 10 };
@@ -47,7 +48,7 @@ export function hostSignals(all: HostTracks, moments: readonly Moment[], stepMs:
       unit,
       rule,
       stepMs,
-      // Made when asked for: those of all tracks at once would be millions.
+      // Computed on demand, because all tracks together would have millions of samples.
       get readings() {
         return moments.flatMap(({ atMs, load }, at) => {
           const mean = meanOfTrack(all, track, atMs, atMs + stepMs) ?? (metric === HEARD ? 0 : null);

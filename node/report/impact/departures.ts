@@ -1,50 +1,50 @@
-// Which damage belongs to a fault: what begins while it is on, or soon after it or after other damage of it. Nothing here
-// can know a cause; it knows only that figures left their bands then.
+// Attributes damage to a fault if it begins during the fault, soon after it, or soon after other damage from it. This
+// is correlation in time only; it cannot establish a cause.
 
 import { type Band, bandOf, type Episode, episodesOf, worstOf } from './band.ts';
 import type { Signal } from './signals.ts';
 import type { Departure } from './types.ts';
 
-/** Media are judged every five seconds, and those who come back all at once make a second wave. */
+/** Media quality is scored every five seconds, and endpoints that reconnect at the same time cause a second wave. */
 const LATE_MS = 10_000;
-/** Failures are told when their timeouts are over: SIP's is 32 s. */
+/** Failures are recorded when their timeouts expire, which takes 32 s in SIP. */
 const FAILURES_LATE_MS = 35_000;
-/** What happens is in the window that began up to so long before. */
+/** An event is recorded in a window that began up to this long before it. */
 export const WINDOW_MS = 1000;
 
-/** In swarm time. */
+/** A span of swarm time. */
 export interface Span {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-/** From applied to healed, and what is looked at around that. */
+/** The span from injection to healing, and the period around it that is observed. */
 export interface Watch extends Span {
   readonly untilMs: number;
-  /** Of earlier faults, until they were got over: no band is made of these. */
+  /** The spans from earlier faults until their recovery. They are excluded from the normal range. */
   readonly troubled: readonly Span[];
 }
 
 export interface Finding<S extends Signal> {
   readonly signal: S;
   readonly band: Band;
-  /** At least one. */
+  /** At least one episode. */
   readonly episodes: readonly Episode[];
 }
 
 const isBefore = (atMs: number, stepMs: number, momentMs: number): boolean => atMs + stepMs + WINDOW_MS <= momentMs;
 
-/** Whether a point may have something of a span. */
+/** Returns true if a timeline point can overlap a span. */
 export const touches = (atMs: number, stepMs: number, { fromMs, toMs }: Span): boolean => !isBefore(atMs, stepMs, fromMs) && atMs < toMs;
 
 export const isCalm = (atMs: number, stepMs: number, { fromMs, troubled }: Watch): boolean =>
   isBefore(atMs, stepMs, fromMs) && !troubled.some((span) => touches(atMs, stepMs, span));
 
-/** What is not yet of the next fault. */
+/** Returns true for a point between the start of this fault and the start of the next one. */
 export const isWatched = (atMs: number, stepMs: number, { fromMs, untilMs }: Watch): boolean =>
   !isBefore(atMs, stepMs, fromMs) && isBefore(atMs, stepMs, untilMs);
 
-/** By their beginnings, and else in the order of `signals`. */
+/** Sorts the findings by start time, and otherwise in the order of `signals`. */
 export function findingsOf<S extends Signal>(signals: readonly S[], watch: Watch): Finding<S>[] {
   const all = signals.flatMap((signal) => {
     const { readings, rule, stepMs } = signal;

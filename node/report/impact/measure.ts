@@ -1,5 +1,6 @@
-// What each fault of a run did, from the plays and the aggregate alone. A fault is watched until the next one begins; if
-// it is not got over by then, the watch goes on, and both are said to overlap.
+// Measures the impact of each fault from the injections and the aggregate. A fault is observed until the next one
+// begins. If the target has not recovered by then, the observation continues, and the two faults are reported as
+// overlapping.
 
 import type { Play } from '../../goblin/types.ts';
 import type { Aggregate } from '../aggregate.ts';
@@ -16,17 +17,17 @@ import { regionScope } from './traces.ts';
 import type { Felt, Impact } from './types.ts';
 
 const CALM_MS_MIN = 3000;
-/** Later faults at whose beginnings a recovery is looked for, before the end of the load. */
+/** Number of later faults at whose start a recovery is checked, before falling back to the end of the load. */
 const LOOKS_MAX = 3;
 const DAMAGES_MAX = 40;
 const OVERLAPS_MAX = 10;
-/** Calm points before a fault, and time after its damage, in which hosts are looked at. */
+/** Host metrics are examined for this many normal points before a fault, and for this long after its damage. */
 const HOSTS_BEFORE = 60;
 const HOSTS_AFTER_MS = 30_000;
 
 export interface Measured {
   readonly play: Play;
-  /** From applied to healed. */
+  /** From injection to healing. */
   readonly span: Span;
   readonly impact: Impact;
   readonly reconnects: Histogram;
@@ -45,7 +46,10 @@ interface Run {
 
 type Findings = readonly Finding<CallerSignal>[];
 
-/** Null = nobody applied it. A host that fell silent is healed by its watchdog in time; one that is stuck never is. */
+/**
+ * Returns null if no host applied the fault. A host that stopped reporting is healed on time by its watchdog; a stuck
+ * host is never healed.
+ */
 function spanOf({ hosts, forMs }: Play, endMs: number): Span | null {
   const spans = hosts.flatMap(({ state, appliedSwarmMs: fromMs, healedSwarmMs }) =>
     fromMs === null ? [] : [{ fromMs, toMs: Math.max(fromMs, healedSwarmMs ?? (state === 'stuck' ? endMs : fromMs + forMs)) }],
@@ -54,13 +58,13 @@ function spanOf({ hosts, forMs }: Play, endMs: number): Span | null {
   return { fromMs: Math.min(...spans.map(({ fromMs }) => fromMs)), toMs: Math.max(...spans.map(({ toMs }) => toMs)) };
 }
 
-/** Errors also end when nobody is left to have any: a group that is still planned must have been answered again. */
+/** Errors also stop when no endpoints are left, so a group that is still planned must have received responses again. */
 function isOver({ aggregate, facts, stepMs }: Run, finding: Findings[number], watched: readonly Moment[]): boolean {
   const group = finding.signal.of;
   const after = watched.filter(({ atMs }) => atMs >= endOfFinding(finding));
   if (after.length * stepMs < Math.max(CALM_MS_MIN, finding.episodes.at(-1)!.gapMs)) return false;
   const signs = signsOfLife(aggregate.timeline, facts, group);
-  // The first point may still have the level of before the last drop.
+  // The first point can still have the level from before the last drop.
   const later = after.length > 1 ? after.slice(1) : after;
   const isPlanned = later.every(({ point }) => (point.load.get(group)?.ownedMs ?? 0) > 0);
   const hasOthers = later.some(({ point }) => [...point.load].some(([name, { activeMs }]) => name !== group && activeMs > 0));
@@ -80,7 +84,7 @@ function look(run: Run, watch: Watch): Look {
   const findings = findingsOf(run.ofGroups, watch);
   if (findings.length > 0) {
     const isBack = findings.every((finding) => isOver(run, finding, watched));
-    // Calm under a fault that the end of the load cut off may be a pause of that fault.
+    // If the end of the load cut the fault short, normal values may only be a pause in its effect.
     const back = watch.toMs < watch.untilMs ? 'recovered' : 'unknown';
     return { watch, watched, findings, outcome: isBack ? back : 'not-recovered' };
   }
@@ -103,10 +107,10 @@ function cascadeIn({ aggregate, moments, stepMs }: Run, { watch, watched }: Look
   return cascadeOf(hostSignals(aggregate.hosts, [...calm, ...near], stepMs), watch);
 }
 
-/** Windows know no finer. */
+/** Windows have a resolution of one second. */
 const wholeSeconds = (ms: number): number => Math.round(ms / 1000) * 1000;
 
-/** `overMs`: when it was healed and got over. */
+/** `overMs` is the time at which the fault was healed and the target had recovered. */
 function impactOf(run: Run, seen: Look, overMs: number): { impact: Omit<Impact, 'overlaps'>; reconnects: Histogram } {
   const { watch, watched, findings, outcome } = seen;
   const { groups, regions, moments } = run;
@@ -145,7 +149,7 @@ function runOf(aggregate: Aggregate, facts: SummaryFacts, t0Ms: number, endMs: n
   return { aggregate, facts, stepMs: aggregate.timeline.stepS * 1000, moments, groups, regions, ofGroups, ofRegions };
 }
 
-/** Those that were applied, in the order of that. */
+/** Measures the injections that were applied, in the order in which they started. */
 export function measurePlays(aggregate: Aggregate, facts: SummaryFacts): Measured[] {
   const { t0SwarmMs, endSwarmMs, plays = [] } = facts;
   if (t0SwarmMs === null || endSwarmMs === null) return [];
@@ -158,7 +162,7 @@ export function measurePlays(aggregate: Aggregate, facts: SummaryFacts): Measure
   const run = runOf(aggregate, facts, t0SwarmMs, endSwarmMs);
   const troubled: Span[] = [];
   const measured = applied.map(({ play, span }) => {
-    // Faults of one `at` begin moments apart: that does not end the watch of one without a length.
+    // Faults with the same `at` start moments apart. That must not end the observation of a fault without a duration.
     const soonestMs = Math.max(span.toMs, span.fromMs + CALM_MS_MIN);
     const starts = applied.map((other) => other.span.fromMs).filter((atMs) => atMs > soonestMs && atMs < endSwarmMs);
     const lookUntil = (untilMs: number): Look => look(run, { ...span, untilMs, troubled });

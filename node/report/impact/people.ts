@@ -1,5 +1,5 @@
-// Counts over the time of a fault and its damage: sessions, errors, meetings. They are all that happened then; what would
-// have happened anyway is not taken off.
+// Counts sessions, errors and meetings over the time of a fault and its damage. The counts include everything that
+// happened in that time; the normal background rate is not subtracted.
 
 import { createHistogram, type Histogram, valueAtPercentile } from '../histogram.ts';
 import { joinMeetings, SESSION_ROW } from '../session-rows.ts';
@@ -12,10 +12,10 @@ const MEETINGS_NAMED_MAX = 50;
 export interface Counted {
   readonly timeline: Timeline;
   readonly groups: readonly string[];
-  /** The last moment before the fault. */
+  /** The last point before the fault. */
   readonly before: Moment | undefined;
   readonly during: readonly Moment[];
-  /** To the end of the watch: who is back a second after the last drop has come back. */
+  /** The points up to the end of the observation, so that a reconnect shortly after the last drop still counts. */
   readonly watched: readonly Moment[];
   readonly healedMs: number;
 }
@@ -41,7 +41,7 @@ export function sessionsOf(counted: Counted): { sessions: SessionImpact; reconne
   const failedStarts = sumOf(during, keysOf(SESSION_ROW.refused));
   const at = (percentile: number): number => valueAtPercentile(reconnects, percentile);
   const sessions = {
-    // Who comes back may drop again.
+    // An endpoint that reconnects can be dropped again.
     up: Math.max(dropped, wereUp + sumOf(whileOn, keysOf(SESSION_ROW.begun))),
     dropped,
     attempts: failedStarts + reconnected + sumOf(during, keysOf(SESSION_ROW.begun)),
@@ -54,7 +54,7 @@ export function sessionsOf(counted: Counted): { sessions: SessionImpact; reconne
 
 const numbersOf = (bits: bigint): string[] => [...bits.toString(2)].reverse().flatMap((bit, at) => (bit === '1' ? String(at) : []));
 
-/** `hasFailures`: errors or drops left their bands. Else those that meetings had are their usual ones. */
+/** `hasFailures` means that errors or drops left their normal range. Otherwise, the errors in meetings are normal ones. */
 export function meetingsOf({ during }: Counted, hasFailures: boolean): Impact['meetings'] {
   const { held, hit } = during.reduce((all, { point }) => joinMeetings(point.meetings, all), { held: 0n, hit: 0n, poor: 0n });
   const felt = numbersOf(hasFailures ? hit : 0n);

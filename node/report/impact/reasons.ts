@@ -1,6 +1,6 @@
-// What faults and scouts give the verdict to weigh, as sentences by the code of their row in verdict.ts. A run promises
-// the faults of its scenario: one that did not happen proved nothing. Faults by hand promise nothing, and neither do the
-// later rounds of a search, which is there to find where the service gives way.
+// Builds the verdict reasons that concern faults and scouts, keyed by their codes in verdict.ts. The faults in a
+// scenario are required, because a fault that did not happen proves nothing. Manual faults are not required, and
+// neither are the later rounds of a search, whose purpose is to find where the service fails.
 
 import type { NodeId } from '../../core/messages.ts';
 import type { Outage } from '../outages.ts';
@@ -21,10 +21,10 @@ export type FaultCode =
   | 'lost-on-purpose'
   | 'scouts-lost';
 
-/** Empty = it does not hold. */
+/** An empty message means that the reason does not apply. */
 export type FaultReasons = Readonly<Record<FaultCode, string>>;
 
-/** From the loss of a node until others run its load: an election, a lease and the ramp of restarts, with room. */
+/** Time from the loss of a node until others run its load: an election, a lease and the restart ramp, plus a margin. */
 const HANDED_ON_MS = 30_000;
 
 export interface Loss extends Span {
@@ -32,7 +32,7 @@ export interface Loss extends Span {
   readonly text: string;
 }
 
-/** Nodes that faults ended, each with the time in which load may be missing for it. */
+/** Returns the nodes that faults terminated, each with the period in which its load may be missing. */
 export const lossesOf = ({ plays = [] }: Pick<SummaryFacts, 'plays'>): Loss[] =>
   plays
     .filter(({ type }) => type === 'lose-node' || type === 'lose-coordinator')
@@ -42,7 +42,7 @@ export const lossesOf = ({ plays = [] }: Pick<SummaryFacts, 'plays'>): Loss[] =>
       ),
     );
 
-/** With the latest fault that was on, or not got over, when it began. */
+/** Attributes an outage to the latest fault that was active, or not yet recovered from, when the outage began. */
 export function attributed(outage: Outage, faults: FaultsSummary | null): Outage {
   const play = faults?.plays.findLast(({ atMs, forMs, impact }) => {
     if (atMs === null || impact === null) return false;
@@ -61,7 +61,7 @@ function whyNotApplied({ atMs, skipped, hosts }: PlaySummary): string {
   return skipped?.why ?? (refusing === undefined ? 'no host confirmed it' : `${refusing.name}: ${refusing.why}`);
 }
 
-/** Undefined for a run without faults and scouts. */
+/** Returns undefined for a run without faults and scouts. */
 export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null): FaultReasons | undefined {
   if (faults === null && !facts.nodes.some(({ isScout }) => isScout)) return undefined;
   const { plays = [], searches = [] } = faults ?? {};
@@ -73,13 +73,13 @@ export function faultReasons(facts: SummaryFacts, faults: FaultsSummary | null):
   const promised = plays.filter(isPromised);
   const notBack = promised.filter(({ impact, settled }) => impact !== null && settled?.isSteady === false);
   const unsteady = promised.filter(({ skipped }) => skipped?.cause === 'unsteady');
-  // A run that was cut short has failed already, and may not have come to its faults.
+  // A run that ended early has already failed, and may not have reached its faults.
   const missed = promised.filter((play) => play.impact === null && !unsteady.includes(play) && facts.end === 'completed');
   const others = plays.filter((play) => !missed.includes(play));
   const lasting = plays.filter((play) => play.impact?.outcome === 'not-recovered' && !notBack.includes(play));
   const stuck = hostsIn(plays, ({ state }) => state === 'stuck');
   const refused = hostsIn(others, ({ state }) => state === 'refused');
-  // What a load node does ends with it.
+  // Only scouts count, because a fault on a load node ends with that node.
   const isSilent = (state: string): boolean => state === 'unconfirmed' || state === 'applied' || state === 'cued';
   const unconfirmed = hostsIn(plays, ({ name, state }) => isSilent(state) && scouts.some((scout) => scout.name === name));
   const lost = scouts.filter(({ state }) => state === 'lost').map(({ name }) => name);

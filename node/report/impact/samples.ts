@@ -1,4 +1,4 @@
-// What a threshold on a fault's metric is judged by. A time that never ended is no number: it is longer than any.
+// Provides the samples for thresholds on fault metrics. A duration that never ended has no value and exceeds every limit.
 
 import type { Selected } from '../aggregate-read.ts';
 import { FAULT_METRIC } from '../fault-metrics.ts';
@@ -12,23 +12,23 @@ export type FaultSamples = Selected | { readonly kind: 'unknown' | 'endless'; re
 
 function timesOf(impacts: readonly Impact[], field: 'recoveryMs' | 'damageMs'): FaultSamples {
   if (impacts.some(({ outcome }) => outcome === 'not-recovered')) return { kind: 'endless', why: 'never recovered' };
-  if (impacts.some(({ outcome }) => outcome === 'unknown')) return { kind: 'unknown', why: 'too little load to say' };
+  if (impacts.some(({ outcome }) => outcome === 'unknown')) return { kind: 'unknown', why: 'too little load to measure' };
   const histogram = createHistogram();
   for (const impact of impacts) record(histogram, impact[field] ?? 0);
   return { kind: 'trend', histogram };
 }
 
-/** Where nobody dropped, nobody waited. */
+/** Without any drop, the reconnect time is zero. */
 function reconnectsOf(chosen: readonly Measured[]): FaultSamples {
   if (chosen.some(({ impact: { sessions } }) => sessions.dropped > 0 && sessions.reconnected === 0))
-    return { kind: 'endless', why: 'nobody came back' };
+    return { kind: 'endless', why: 'no endpoint reconnected' };
   const histogram = createHistogram();
   for (const { reconnects } of chosen) merge(histogram, reconnects);
   if (histogram.count === 0) record(histogram, 0);
   return { kind: 'trend', histogram };
 }
 
-/** `measured` is undefined while the run lasts. */
+/** `measured` is undefined until the run has ended. */
 export function faultSamples(measured: readonly Measured[] | undefined, { metric, tags }: MetricSelector): FaultSamples {
   if (measured === undefined) return { kind: 'unknown', why: 'known at the end' };
   const chosen = measured.filter(({ play }) => matchesTags({ fault: play.name }, tags));

@@ -1,6 +1,6 @@
-// The figures by which callers feel a fault, read from the timeline once for all faults of a run: by group its drops,
-// errors, latencies, throughput and media quality; by region what traces.ts keeps. Which metric is what follows from its
-// declaration and name, so a new endpoint type needs nothing here.
+// Reads the signals through which endpoints experience a fault from the timeline, once for all faults of a run. For
+// each group these are drops, errors, latencies, throughput and media quality; for each region, the data that traces.ts
+// keeps. Metrics are classified by their declaration and name, so a new endpoint type needs no change here.
 
 import { CUT } from '../../base/network-cause.ts';
 import type { Aggregate } from '../aggregate.ts';
@@ -26,7 +26,7 @@ export interface Signal {
 }
 
 export interface CallerSignal extends Signal {
-  /** A group or a region. */
+  /** The name of a group or a region. */
   readonly of: string;
   readonly kind: Damage['kind'];
 }
@@ -36,19 +36,19 @@ export interface Moment {
   readonly atMs: number;
   readonly point: Point;
   readonly load: number;
-  /** The generator was overloaded: what was slow then may be its own doing. */
+  /** The generator was overloaded at this point, so it may have caused any slowness itself. */
   readonly isDoubtful: boolean;
 }
 
 const NEVER = Number.POSITIVE_INFINITY;
 export const RULES = {
-  /** Where there were none, one is damage. */
+  /** If there were no drops before, a single one is damage. */
   drops: { worse: 'more', least: 0.3, leastShare: 0.5, far: 3, isCount: true },
   waiting: { worse: 'more', least: 0.1, leastShare: 1, far: NEVER },
-  /** Where there were none, three at once are. */
+  /** If there were no errors before, three in one point are damage. */
   errors: { worse: 'more', least: 0.9, leastShare: 0.5, far: 3, isCount: true },
   latency: { worse: 'more', least: 20, leastShare: 0.5, far: 10 },
-  /** A worker's second may fall into the next window: one empty point is nothing. */
+  /** A worker's second can fall into the next window, so one empty point is not damage. */
   throughput: { worse: 'less', least: 0, leastShare: 0.3, far: NEVER, isCount: true },
   score: { worse: 'less', least: 0.3, leastShare: 0, far: 3 },
   loss: { worse: 'more', least: 0.01, leastShare: 0.5, far: 4 },
@@ -56,11 +56,11 @@ export const RULES = {
 
 const SAMPLES_ENOUGH = 5;
 const LOSS = /_(lost|frozen|stalled)$/;
-/** What goes on while endpoints stay. Connections and calls stop being made when a ramp is over. */
+/** Requests that continue throughout a session. Connections and calls stop being made when the ramp-up ends. */
 const ANSWERS = /^(http|hls)_req_duration$/;
 const RECEIVED = /_(packets|msgs)_received$/;
 
-/** The sum of a counter, the samples of anything else. */
+/** Returns the sum of a counter, or the sample count of any other metric. */
 export function countAt({ cells }: Point, key: string): number {
   const cell = cells.get(key);
   if (cell === undefined) return 0;
@@ -73,7 +73,7 @@ export const countOfAll = (point: Point, keys: readonly string[]): number => key
 export const errorKeys = ({ causes }: Timeline, group: string): string[] =>
   [...causes].filter((key) => key.startsWith(`\u001ftarget\u001f${group}\u001f`));
 
-/** In order. */
+/** Returns the points in time order. */
 export function momentsOf(aggregate: Aggregate, fromMs: number, toMs: number): Moment[] {
   const stepMs = aggregate.timeline.stepS * 1000;
   const doubtful = doubtfulPoints(aggregate);
@@ -114,7 +114,7 @@ const quotient =
     return found === null || found.total === 0 ? null : { value: found.pass / found.total / per, isThin: found.total < SAMPLES_ENOUGH };
   };
 
-/** Drops and errors. That there were no errors says something only where there are `signs` of life. */
+/** Returns the sources for drops and errors. A point without errors counts only if one of `signs` shows activity. */
 function failureSources(scope: string, errors: readonly string[], signs: readonly string[]): Source[] {
   const dropped = rollupKey(SESSION_ROW.dropped, scope);
   const readErrors: Read = (point) => {
@@ -127,14 +127,17 @@ function failureSources(scope: string, errors: readonly string[], signs: readonl
   ];
 }
 
-/** Only a fault cuts, so one such error is damage, however many others are usual. Those that are drops are told as drops. */
+/**
+ * Only a fault cuts connections, so one such error is damage regardless of the usual errors. Cuts that are also drops
+ * are reported as drops.
+ */
 function cutSource(scope: string, cuts: readonly string[]): Source {
   const dropped = rollupKey(SESSION_ROW.dropped, scope);
   const read: Read = (point) => ({ value: Math.max(0, countOfAll(point, cuts) - countAt(point, dropped)) });
   return { kind: 'errors', figure: 'cuts/s', unit: 'count', rule: RULES.drops, read };
 }
 
-/** Latencies, scores and losses, each once and by name. */
+/** Returns the latency, score and loss metrics, sorted by name and without duplicates. */
 function qualitiesOf({ types }: SummaryFacts): (MetricDeclaration & { readonly is: Pick<Source, 'kind' | 'rule'> })[] {
   const main = new Set(latencyMetrics(types));
   const declared = new Map(types.flatMap(({ metrics }) => metrics.map((each) => [each.name, each] as const)));
@@ -150,7 +153,7 @@ function qualitiesOf({ types }: SummaryFacts): (MetricDeclaration & { readonly i
 const metricsOf = ({ rollups }: Timeline, group: string): string[] =>
   [...rollups].flatMap((key) => (key.endsWith(`\u001f${group}`) ? key.slice(0, -group.length - 1) : [])).sort();
 
-/** Cells that have something when the target has answered a group. */
+/** Returns the keys of the cells that have data when the target has responded to a group. */
 export function signsOfLife(timeline: Timeline, facts: SummaryFacts, group: string): string[] {
   const latencies = qualitiesOf(facts).flatMap(({ name, is }) => (is.kind === 'latency' ? name : []));
   const own = metricsOf(timeline, group).filter((name) => latencies.includes(name) || RECEIVED.test(name));
@@ -160,7 +163,7 @@ export function signsOfLife(timeline: Timeline, facts: SummaryFacts, group: stri
 function throughputSources({ timeline, groups }: Aggregate, group: string): Source[] {
   const counted = metricsOf(timeline, group).filter((name) => ANSWERS.test(name) || RECEIVED.test(name));
   return counted.map((name) => {
-    // What is received may have been sent by any group.
+    // Received data can come from any group.
     const senders = ANSWERS.test(name) ? [group] : [group, ...[...groups.keys()].sort()];
     const read: Read = (point) => {
       const sources = senders.map((sender) => point.load.get(sender)?.activeMs ?? 0);
@@ -176,7 +179,7 @@ export function groupSignals(aggregate: Aggregate, facts: SummaryFacts, moments:
     const key = rollupKey(name, group);
     if (!timeline.rollups.has(key)) return [];
     if (kind === 'rate') return [{ ...is, unit, figure: name, read: quotient(key) }];
-    // A score is of hundreds of packets already.
+    // A score already summarizes hundreds of packets.
     const [wanted, samplesMin] = unit === 'mos' ? [5, 1] : [95, SAMPLES_ENOUGH];
     return [{ ...is, unit, figure: `${name} p${wanted}`, read: percentile(key, wanted, samplesMin) }];
   });
@@ -200,7 +203,7 @@ export function regionSignals({ timeline }: Aggregate, facts: SummaryFacts, mome
     return timeline.traces.has(key) ? [{ ...is, unit, figure: name, read: quotient(key, kind === 'rate' ? 1 : UNITS_PER_VALUE) }] : [];
   });
   const active = rollupKey(METRIC.active, scope);
-  // A region that is answered no more has no latency to show it.
+  // A region that receives no responses has no latency samples, so its throughput is watched too.
   const answered = qualitiesOf(facts).flatMap(({ name }) => (ANSWERS.test(name) ? rollupKey(name, scope) : []));
   const read: Read = (point) => ({ value: countOfAll(point, answered), sources: [countAt(point, active)] });
   const answers: Source = { kind: 'throughput', figure: 'answers/s', unit: 'count', rule: RULES.throughput, read };

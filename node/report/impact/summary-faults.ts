@@ -1,4 +1,4 @@
-// The faults of a run as its summary has them: every play with what was measured of it, and what each search found.
+// Builds the faults section of a summary: every injection with its measured impact, and the result of each search.
 
 import type { Play } from '../../goblin/types.ts';
 import type { SummaryFacts } from '../summary-facts.ts';
@@ -30,7 +30,10 @@ function roundOf(measured: Measured | undefined): SearchRound | null {
   return { round: round ?? 1, forMs, hosts: hosts.filter(({ appliedSwarmMs }) => appliedSwarmMs !== null).length };
 }
 
-/** By the steady state, as the search itself went. A round that the end of the run cut short is neither. */
+/**
+ * Classifies the rounds by the steady state, as the search itself did. A round that the end of the run cut short counts
+ * neither as survived nor as broken.
+ */
 function searchesOf(measured: readonly Measured[]): SearchFinding[] {
   const searched = measured.filter(({ play }) => play.round !== null);
   return [...Map.groupBy(searched, ({ play }) => play.name)].map(([name, rounds]) => ({
@@ -40,7 +43,7 @@ function searchesOf(measured: readonly Measured[]): SearchFinding[] {
   }));
 }
 
-/** Null for a run without faults. */
+/** Returns null for a run without faults. */
 export function faultsSummary(
   { plays = [], t0SwarmMs }: SummaryFacts,
   measured: readonly Measured[],

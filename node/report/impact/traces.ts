@@ -1,6 +1,6 @@
-// What the timeline keeps for the impact of faults alone: sessions by group, meetings, and a few sums by region. They are
-// cells of its points that no rollup names, so charts and summaries do not see them. All sums are whole numbers, so the
-// order of windows does not show.
+// The timeline data that only the fault impact needs: sessions by group, meetings, and a few sums by region. These
+// cells are not listed in the rollups, so charts and summaries do not see them. All sums are integers, so the order of
+// windows does not matter.
 
 import { CUT } from '../../base/network-cause.ts';
 import { METRIC } from '../builtin-metrics.ts';
@@ -9,13 +9,13 @@ import { joinMeetings, meetingsOfRow, SESSION_ROW } from '../session-rows.ts';
 import type { Series, SeriesData, Window } from '../stats-types.ts';
 import { addCell, pointAt, rollupKey, type Timeline } from '../timeline.ts';
 
-/** Six for a group with sessions, about as many for a region. */
+/** A group with sessions needs six traces, and a region about as many. */
 const TRACES_MAX = 1000;
 
-/** In the place of a group's name. */
+/** Takes the place of a group name in a key. */
 export const regionScope = (region: string): string => `\u001e${region}`;
 
-/** Of a region: its errors with the cause `cut`. No metric can have this name. */
+/** The key for a region's errors with the cause `cut`. No metric can have this name. */
 export const CUTS = '\u001ecuts';
 
 function addTrace(timeline: Timeline, startMs: number, key: string, data: SeriesData): void {
@@ -24,7 +24,7 @@ function addTrace(timeline: Timeline, startMs: number, key: string, data: Series
   else timeline.rollupsRefused += 1;
 }
 
-/** A level is kept as level x ms. */
+/** A gauge is stored as its value multiplied by milliseconds. */
 export function traceSession(timeline: Timeline, { startMs, durationMs }: Window, series: Series): void {
   const { metric, tags, data } = series;
   const key = rollupKey(metric, tags.group ?? '');
@@ -43,7 +43,10 @@ function traceLevel(timeline: Timeline, key: string, level: number, fromMs: numb
   }
 }
 
-/** Of a trend only its mean, as a rate of thousandths: histograms by region and second would outweigh all the rest. */
+/**
+ * Keeps only the mean of a trend, as a rate of thousandths, because histograms by region and second would be larger
+ * than all other data.
+ */
 export function traceRegion(timeline: Timeline, region: string, window: Window, counts: (group: string | undefined) => boolean): void {
   const add = (metric: string, data: SeriesData): void => addTrace(timeline, window.startMs, rollupKey(metric, regionScope(region)), data);
   for (const { group, active } of window.load) if (counts(group)) add(METRIC.active, { kind: 'counter', sum: active });

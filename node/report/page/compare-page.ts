@@ -1,5 +1,5 @@
 // Renders a comparison of runs as an HTML page: the verdict of each run, overlaid charts, and every statistic with its
-// confidence interval. The results come from compare-runs.ts and compare-judge.ts.
+// confidence interval. The results come from compare-runs.ts and compare-evaluate.ts.
 
 import { type BudgetVerdict, budgetSentence } from '../compare-judge.ts';
 import { type ComparedRun, type Comparison, type Difference, isLeading } from '../compare-runs.ts';
