@@ -1,10 +1,9 @@
-// coordinator-loss: kill -9 of the coordinator while load runs. With `terminate`, how long until every process of the
-// swarm, workers included, is gone: for `run` (its nodes are its children and see it go), and for `seed` and `join`,
-// where nothing but the protocol tells them. With `reelect`, how long until a survivor has heard a successor's heartbeat;
-// then the successor is killed too, and the rest, without a majority, has to go as well. The final line is about
-// whichever of the two policies came closest to its limit; its baseline is the protocol's own part of it, the lease
-// that voters owe the old coordinator before they elect another. The end without a majority has a bound of its own:
-// lease and grace.
+// Benchmark `coordinator-loss`: kill -9 of the coordinator while the load runs. With `terminate`, it measures the time
+// until every process of the swarm has exited, both for `run`, whose nodes are its children, and for `seed` and `join`,
+// which learn of the loss only through the protocol. With `reelect`, it measures the time until a survivor receives a
+// successor's heartbeat; the successor is then killed too, and the remaining minority must exit within the lease plus
+// the grace period. The result is for the policy that came closer to its limit, and the baseline is the lease that
+// voters must wait out before an election.
 
 import { join } from 'node:path';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
@@ -17,13 +16,14 @@ import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
 import { type RecordingTarget, startRecordingTarget } from './kit/recording-target.ts';
 import { kill, pidOf, type Started, type SwarmKit, statusOf, ticketOf, until, withSwarmKit } from './kit/swarm-kit.ts';
 
-export const about = 'kill -9 of the coordinator to all processes gone (terminate), to a new coordinator beating (reelect)';
+export const about =
+  'time from kill -9 of the coordinator until all processes exit (terminate), or a new coordinator sends heartbeats (reelect)';
 
 const NODES = 3;
 const KILL_AT_MS = 1_500;
 const POLL_MS = 20;
 const GONE_MS_MAX = 60_000;
-/** Under `terminate`, the successor first waits for the coordinator to return, and last keeps the verdict for the seed. */
+/** With `terminate`, the successor first waits for the coordinator to return, and finally holds the verdict for the seed. */
 const REACH_S = { terminate: 15 + (DEFAULT_TIMING.coordinatorTimeoutMs + WITNESS_WAIT_MS) / 1000, reelect: 5 } as const;
 
 type Policy = keyof typeof REACH_S;
@@ -41,22 +41,22 @@ deadline: 5m
 interface Swarm {
   readonly coordinator: StatusView;
   readonly coordinatorPid: number;
-  /** Data folders of the nodes that are left. */
+  /** Data folders of the surviving nodes. */
   readonly survivors: readonly string[];
-  /** Processes that the kit started itself, for what they say at the end. */
+  /** Processes that the harness started directly, for their final output. */
   readonly started: readonly Started[];
 }
 
 const NODE_NAMES = Array.from({ length: NODES }, (_, index) => `node-${index + 1}`);
 
 /**
- * The swarm once load has run for a moment. Any node may coordinate: usually the seed does, because witnesses campaign
- * first.
+ * Resolves once the load has run for a moment. Any node may be the coordinator; it is usually the seed, because
+ * witnesses campaign first.
  */
 async function untilLoaded(folder: string, started: readonly Started[]): Promise<Swarm> {
   const folders = ['seed', ...NODE_NAMES].map((name) => join(folder, name));
   return until(
-    'load runs',
+    'the load is running',
     async () => {
       for (const data of folders) {
         const status = await statusOf(data);
@@ -97,7 +97,7 @@ interface Measured {
   readonly noMajority?: number;
 }
 
-/** From the kill to the last process of the kit. */
+/** Returns the time from the kill until the last process has exited. */
 async function measureGone(kit: SwarmKit, { coordinator, coordinatorPid, started }: Swarm): Promise<number> {
   const before = kit.pids().length;
   const atMs = monotonicNowMs();
@@ -105,17 +105,17 @@ async function measureGone(kit: SwarmKit, { coordinator, coordinatorPid, started
   await until('every process is gone', () => (kit.pids().length === 0 ? true : null), [], GONE_MS_MAX, POLL_MS);
   const goneMs = monotonicNowMs() - atMs;
   const said = new Set(started.flatMap(({ text }) => /^left: .*$/m.exec(text())?.[0] ?? []));
-  const words = said.size === 0 ? '' : `; the others said "${[...said].join('", "')}"`;
+  const words = said.size === 0 ? '' : `; the others printed "${[...said].join('", "')}"`;
   out(`  kill -9 ${coordinatorName(coordinator)}: ${before} processes gone after ${(goneMs / 1000).toFixed(2)} s${words}`);
   return goneMs;
 }
 
-/** From the kill to the first survivor that heard another one heartbeat in a later term. */
+/** Measures the time from the kill until a survivor receives another node's heartbeat in a later term. */
 async function untilReelected({ coordinator, coordinatorPid, survivors, started }: Swarm): Promise<{ reelect: number; next: Swarm }> {
   const atMs = monotonicNowMs();
   kill(coordinatorPid);
   const heard = await until(
-    'a survivor hears a new coordinator',
+    'a survivor sees a new coordinator',
     async () => {
       for (const status of await Promise.all(survivors.map(statusOf))) {
         const isSuccessor = status !== null && status.coordinator !== null && status.coordinator !== coordinator.node;
@@ -131,12 +131,12 @@ async function untilReelected({ coordinator, coordinatorPid, survivors, started 
   const successor = heard.nodes.find(({ node }) => node === heard.coordinator)?.name ?? heard.coordinator;
   const killed = `kill -9 ${coordinatorName(coordinator)}, term ${coordinator.term}`;
   out(`  ${killed}: ${successor} heartbeats in term ${heard.term} after ${(elapsedMs / 1000).toFixed(2)} s`);
-  const home = await until('the successor answers', async () => homeOf(survivors, heard.coordinator), [], GONE_MS_MAX, POLL_MS);
+  const home = await until('the successor responds', async () => homeOf(survivors, heard.coordinator), [], GONE_MS_MAX, POLL_MS);
   const next = { coordinator: { ...heard, node: heard.coordinator as NodeId }, coordinatorPid: pidOf(home), survivors: [], started };
   return { reelect: elapsedMs, next };
 }
 
-/** Data folder of the node. */
+/** Returns the data folder of the node. */
 async function homeOf(folders: readonly string[], node: NodeId | null): Promise<string | null> {
   for (const folder of folders) if ((await statusOf(folder))?.node === node) return folder;
   return null;
@@ -187,7 +187,7 @@ async function measureAll(kit: SwarmKit, target: RecordingTarget, quick: boolean
   return measured;
 }
 
-/** Worst of these in seconds, shown beside the limit. */
+/** Prints the worst and the median time next to the limit, and returns the worst in seconds. */
 function worstOf(what: string, each: readonly (number | undefined)[], limitS: number): number {
   const values = each.filter((value) => value !== undefined);
   const worstS = Math.max(...values) / 1000;
@@ -208,7 +208,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const alone = measured.map(({ noMajority }) => noMajority);
     if (alone.some((value) => value !== undefined)) worstOf('no majority, all processes gone', alone, (leaseMs + graceMs) / 1000);
     const closest = worst.reduce((one, other) => (other.figure / other.reach > one.figure / one.reach ? other : one));
-    out(`the final line is about ${closest.policy}; its baseline is the lease`);
+    out(`the result is for ${closest.policy}; its baseline is the lease`);
     return { figure: closest.figure, unit: 's', baseline: leaseMs / 1000, reach: closest.reach, better: 'lower' };
   } finally {
     await target.stop();

@@ -1,8 +1,8 @@
-// fault-residue: what is left on a host two seconds after its scout was killed with -9. Real scouts of real swarms, each in
-// a network namespace with processes of its own, play five faults that overlap: flap, pause, descriptors, restart and a slow
-// command. Each scout is killed at a random moment from just before the first to the end of the last. Left behind is any
-// difference in rule set, processes, limits or files, a watchdog, or a fault in the journal; the baseline is how many hosts
-// were broken when the kill came.
+// Benchmark `fault-residue`: what remains on a host two seconds after its scout was killed with -9. Real scouts, each
+// in a network namespace with its own processes, inject five overlapping faults: flap, pause, descriptors, restart and
+// a slow command. Each scout is killed at a random time between just before the first fault and the end of the last.
+// Residue is any difference in rule set, processes, limits or files, a running watchdog, or a journal entry; the
+// baseline is the number of hosts that had an active fault at the kill.
 
 import { spawn } from 'node:child_process';
 import { existsSync, globSync, mkdtempSync, writeFileSync } from 'node:fs';
@@ -15,11 +15,11 @@ import { type LabHost, openNetwork } from '../lab/network.ts';
 import { startScoutedSwarm } from '../lab/scouted-swarm.ts';
 import { kill, type SwarmKit, sleep, until, withSwarmKit } from './kit/swarm-kit.ts';
 
-export const about = 'hosts with anything left 2 s after their scout was killed with -9, at 50 random moments of faults';
+export const about = 'hosts with fault residue 2 s after their scout was killed with -9, at 50 random times during faults';
 
 const HOSTS = 5;
 const BOUND_MS = 2000;
-/** From when a scout hears of the first fault, two seconds ahead. */
+/** Measured from when a scout receives the first fault, which is two seconds before it starts. */
 const KILL_MS = { from: 1000, to: 5500 };
 
 const SCENARIO = `name: fault-residue
@@ -39,7 +39,7 @@ faults:
 
 async function killOne(kit: SwarmKit, host: LabHost, name: string, ticket: string, afterMs: number) {
   const at = (what: string): string => join(kit.folder, `${name}-${what}`);
-  // With the kit's folder in their command lines, they end with the kit.
+  // Their command lines contain the harness's folder, so they are killed with the harness.
   const service = (what: string) => ({ pattern: `^tail -F ${at(what).replace(/\W/g, '\\$&')}$`, start: ['tail', '-F', at(what)] });
   const processes = { mixer: service('mixer'), store: service('store') };
   const commands = { 'switch-off': { run: ['sh', '-c', 'sleep 0.5; touch "$0"', at('off')], undo: ['rm', '-f', at('off')] } };
@@ -55,16 +55,16 @@ async function killOne(kit: SwarmKit, host: LabHost, name: string, ticket: strin
     ]);
   const flags = ['--allow', at('scout.yaml'), '--data', at('data'), '--journal', at('journal')];
   const scout = kit.start(['scout', ...flags], { ticket, inside: host.inside });
-  await until(`${name} hears of a fault`, () => scout.text().includes('is coming') || null, [scout], 60_000);
+  await until(`${name} receives a fault`, () => scout.text().includes('injecting ') || null, [scout], 60_000);
   const before = state();
   await sleep(afterMs);
   const wasBroken = state() !== before;
   kill(scout.pid);
   await sleep(BOUND_MS);
-  if (scout.text().includes('refused')) throw new Error(`not all faults were played:\n${scout.text()}`);
+  if (scout.text().includes('refused')) throw new Error(`not all faults were injected:\n${scout.text()}`);
   const watchdogs = kit.pids().filter((pid) => textOf(`/proc/${pid}/cmdline`).includes(at('journal')));
   const left = [...[state()].filter((after) => after !== before), ...watchdogs, ...globSync(join(at('journal'), 'quilt_*'))];
-  if (left.length > 0) out(`killed after ${afterMs} ms, and left: ${left.join(' ')}`);
+  if (left.length > 0) out(`killed after ${afterMs} ms; residue: ${left.join(' ')}`);
   return { wasBroken, isLeft: left.length > 0 };
 }
 
@@ -93,6 +93,6 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     }
   });
   const baseline = kills.filter(({ wasBroken }) => wasBroken).length;
-  out(`${kills.length} scouts killed, ${baseline} of them while their host was broken`);
+  out(`${kills.length} scouts killed, ${baseline} of them while their host had an active fault`);
   return { figure: kills.filter(({ isLeft }) => isLeft).length, unit: 'hosts', baseline, reach: 0, better: 'lower' };
 }

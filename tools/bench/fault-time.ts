@@ -1,6 +1,7 @@
-// fault-time: how far from its planned swarm time a fault is in force. Six real scouts, each in a network namespace, play
-// one blip after another, all six at the same moment and on this machine's cores. A fault counts as applied when its scout
-// says so, which is after nft has ended. The baseline is what six bare runs of nft take, started at once in the same hosts.
+// Benchmark `fault-time`: how far from its planned swarm time a fault takes effect. Six real scouts, each in a network
+// namespace on this machine, inject a series of blips simultaneously. A fault counts as applied when its scout reports
+// so, which is after nft has exited. The baseline is the time of six plain nft commands started concurrently on the
+// same hosts.
 
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
@@ -14,11 +15,11 @@ import { type LabHost, openNetwork } from '../lab/network.ts';
 import { startScoutedSwarm } from '../lab/scouted-swarm.ts';
 import { type SwarmKit, until, withSwarmKit } from './kit/swarm-kit.ts';
 
-export const about = 'a fault applied against its planned swarm time, on 6 hosts at once, p99; against nft alone';
+export const about = 'p99 offset of a fault from its planned swarm time, on 6 hosts concurrently, compared with nft alone';
 
 const HOSTS = 6;
 const FIRST_MS = 5000;
-/** No whole seconds, so that faults meet every phase of the scouts' own measuring. */
+/** Not a whole number of seconds, so that the faults coincide with every phase of the scouts' sampling. */
 const STEP_MS = 3130;
 
 const scenario = (rounds: number): string => `name: fault-time

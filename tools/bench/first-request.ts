@@ -1,7 +1,7 @@
-// first-request: how long a user waits. It times `quilt-swarm URL --users N --for 1s` from the start of the command to
-// the first request that the target receives, with one node and with four, and from the end of the load (one second after
-// that request) to the exit of the command. The program is a fresh build behind the package's entry script, as npm
-// installs it. The baseline is k6 with one virtual user against the same target, if `k6` is on the PATH.
+// Benchmark `first-request`: how long a user waits for `quilt-swarm URL --users N --for 1s`, with one node and with
+// four. It measures the time from starting the command until the target receives the first request, and from the end of
+// the load until the command exits. The program is a fresh build behind the package's entry script, as npm installs it.
+// The baseline is k6 with one virtual user against the same target, if `k6` is on the PATH.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,7 +15,7 @@ import { findExecutable } from '../../node/commands/parts/doctor-parts.ts';
 import { type BenchOptions, type BenchResult, quantile } from '../bench-kit.ts';
 import { rootPath, withSwarmKit } from './kit/swarm-kit.ts';
 
-export const about = 'from the command to the first request, and from the end of the load to the exit; against k6';
+export const about = 'time from the command to the first request, and from the end of the load to the exit, compared with k6';
 
 const LOAD_MS = 1000;
 const FIRST_REQUEST_MS_MAX = 1500;
@@ -25,7 +25,7 @@ interface Timing {
   readonly exitMs: number;
 }
 
-/** Runs one command against a target of its own. `argvFor` gets the target's URL. */
+/** Runs one command against a dedicated target. `argvFor` receives the target's URL. */
 async function timeOnce(folder: string, argvFor: (url: string) => readonly string[]): Promise<Timing> {
   let firstRequestAtMs = Number.NaN;
   const server = createServer((_request, response) => {

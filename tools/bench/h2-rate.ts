@@ -1,13 +1,13 @@
-// Requests per core-second of the http endpoint over HTTP/2 with TLS, against h2load: once as many endpoints with a
-// connection each make them, once as a worker's endpoints share one connection. Node's own client is measured beside
-// it. Method as in http-rate.ts.
+// Benchmark `h2-rate`: requests per core-second of the `http` endpoint over HTTP/2 with TLS, compared with h2load and
+// Node's own client. It measures both one connection per endpoint and one connection shared by a worker's endpoints.
+// The method is that of http-rate.ts.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { CONNECTIONS, compare, type Measured, paceOf, root, runCommand, runWorker, startServer } from './http-rate/rate.ts';
 
-export const about = 'requests per core-second of the http endpoint over HTTP/2 against h2load';
+export const about = 'requests per core-second of the http endpoint over HTTP/2, compared with h2load';
 
 const h2load = '/usr/bin/h2load';
 

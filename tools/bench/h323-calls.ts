@@ -1,6 +1,7 @@
-// Whole H.323 calls without media, set up, held for a moment and torn down, for each core-second of caller and callee
-// together, both ours and warm, on loopback. The baseline is our SIP stack on TCP at the same rate, where all calls share
-// one connection; an H.323 call opens its own. The figure is of the type's default procedures, the first row.
+// Benchmark `h323-calls`: complete H.323 calls without media (setup, a short hold, teardown) per core-second of caller
+// and callee together, both warmed up and on loopback. The baseline is our SIP stack over TCP at the same rate, where
+// all calls share one connection; each H.323 call opens its own. The result is for the type's default procedures, in
+// the first row.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -9,7 +10,7 @@ import { describeCores, type Lab, withLab } from './media/lab.ts';
 import { resultOf, startParty } from './media/parties.ts';
 import { alternate, type Contender } from './media/rounds.ts';
 
-export const about = 'whole H.323 calls per core-second of both ends, against our SIP on TCP';
+export const about = 'complete H.323 calls per core-second of both ends, compared with our SIP over TCP';
 
 const RATE_PER_S = 800;
 const HOLD_MS = 100;
@@ -21,7 +22,7 @@ const WAYS: Readonly<Record<string, Signalling>> = {
   'h323, slow start, two connections': { h323: { isFastConnect: false, isTunnelling: false, isEarlyH245: false } },
 };
 
-/** Another each round: connections of the round before are still in TIME_WAIT. */
+/** A new port for each round, because the previous round's connections are still in TIME_WAIT. */
 let nextPort = 11_720;
 
 function contender(lab: Lab, name: string, signalling: Signalling, seconds: number): Contender {
@@ -37,7 +38,7 @@ function contender(lab: Lab, name: string, signalling: Signalling, seconds: numb
       const calleeSeconds = callee.cpuSeconds() - calleeBefore;
       for (const each of [caller, callee]) await each.stop('SIGKILL');
       const [ofCaller, ofCallee] = [cpuSeconds, calleeSeconds].map((each) => Math.round((each * 1e6) / completed));
-      const words = `caller ${ofCaller} and callee ${ofCallee} µs a call; ${completed} calls, failed ${JSON.stringify(failed)}`;
+      const words = `caller ${ofCaller} and callee ${ofCallee} µs per call; ${completed} calls, failed ${JSON.stringify(failed)}`;
       return { figure: completed / (cpuSeconds + calleeSeconds), words };
     },
   };
@@ -45,11 +46,11 @@ function contender(lab: Lab, name: string, signalling: Signalling, seconds: numb
 
 export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
   const [rounds, seconds, ways] = quick ? [1, 5, 2] : [3, 8, 4];
-  out(`${RATE_PER_S} calls a second held ${HOLD_MS} ms; ${describeCores()}`);
+  out(`${RATE_PER_S} calls per second, each held for ${HOLD_MS} ms; ${describeCores()}`);
   return withLab(async (lab) => {
     const contenders = Object.entries(WAYS).map(([name, signalling]) => contender(lab, name, signalling, seconds));
     const [figure, baseline] = (await alternate(contenders.slice(0, ways), rounds, 'calls/core-second')) as [number, number];
-    out(`a call takes ${(baseline / figure).toFixed(2)} times the processor of one by SIP; the aim is 2 at most`);
+    out(`a call uses ${(baseline / figure).toFixed(2)} times the CPU of a SIP call; the goal is at most 2`);
     return { figure, unit: 'calls/core-second', baseline, reach: REACH, better: 'higher' };
   });
 }

@@ -1,5 +1,5 @@
-// H.323 calls with 230 kbit/s each way that one core of generator holds, against those of `sip`. Calls a core are calls
-// over cores used, at a load that the echo on the other core can answer: an extrapolation, the same for both.
+// Benchmark `h323-density`: H.323 calls of 230 kbit/s each way per generator core, compared with `sip`. For both, the
+// result is extrapolated as calls divided by cores used, at a load that the echo on the other core can sustain.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -7,7 +7,7 @@ import { holdCalls, TYPES } from './h323/held-calls.ts';
 import { describeCores, withLab } from './media/lab.ts';
 import { alternate, type Contender } from './media/rounds.ts';
 
-export const about = 'H.323 calls with audio and video that one core holds, against those by SIP';
+export const about = 'H.323 calls with audio and video per core, compared with SIP';
 
 const CALLS = 800;
 

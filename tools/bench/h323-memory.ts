@@ -1,5 +1,6 @@
-// Memory of a held H.323 call with audio both ways: what a worker's resident set grows by from few calls to many, in two
-// workers of their own, against the same of `sip`. What the kernel holds for the call's connection is not in it.
+// Benchmark `h323-memory`: the memory of an established H.323 call with two-way audio, compared with `sip`. It is the
+// difference in resident set size between a worker with few calls and one with many. Kernel memory for the call's
+// connection is not included.
 
 import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
@@ -7,7 +8,7 @@ import { holdCalls, TYPES } from './h323/held-calls.ts';
 import { describeCores, withLab } from './media/lab.ts';
 import { alternate, type Contender } from './media/rounds.ts';
 
-export const about = 'resident memory of one held H.323 call with audio in a worker, against one by SIP';
+export const about = 'resident memory per established H.323 call with audio in a worker, compared with SIP';
 
 const FEW = 200;
 const REACH_KB = 40;

@@ -1,6 +1,6 @@
-// Viewers that a core of the generator holds: a live stream of 1 Mbit/s in segments of two seconds, from nginx on the
-// same machine, all statistics on. Beside it the same requests by undici that reads bodies, with fewer viewers. Counted
-// is the processor time of the generator's process alone.
+// Benchmark `hls-density`: the number of viewers that one core of the generator sustains, with all metrics on. The
+// stream is live, at 1 Mbit/s in two-second segments, from nginx on the same machine. The baseline makes the same
+// requests with undici, with fewer viewers. Only the CPU time of the generator's process is counted.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,10 +12,13 @@ import { type BenchOptions, type BenchResult, cpuSecondsOf } from '../bench-kit.
 import { type LiveStream, SEGMENT_S, startLiveStream } from './hls-density/stream.ts';
 import { startWorker } from './kit/one-worker.ts';
 
-export const about = 'viewers of 1 Mbit/s that a core holds, against undici bodies';
+export const about = 'viewers of a 1 Mbit/s stream per core, compared with reading the bodies with undici';
 
 const BPS = 1_000_000;
-/** nginx takes as much for TLS as they do: with more, two cores are still catching up with the ramp when they are measured. */
+/**
+ * nginx needs as much CPU for TLS as the viewers do. With more viewers, two cores are still catching up with the ramp
+ * during the measurement.
+ */
 const SECURE_VIEWERS = 1000;
 const RAMP_S = 10;
 const bodiesPath = fileURLToPath(new URL('hls-density/bodies.ts', import.meta.url));
@@ -45,8 +48,8 @@ async function players(port: number, scheme: string, viewers: number, forMs: num
     const due = (viewers * forMs) / 1000 / SEGMENT_S;
     const perCore = viewers / cores;
     out(
-      `${scheme}${http2 ? ', HTTP/2' : ''}: ${viewers} viewers, ${cores.toFixed(2)} cores: ${Math.round(perCore)} a core; ${segments} of ${Math.round(due)} segments, ` +
-        `pictures stood still ${((100 * stood) / (moved + stood)).toFixed(2)} % of the time`,
+      `${scheme}${http2 ? ', HTTP/2' : ''}: ${viewers} viewers, ${cores.toFixed(2)} cores: ${Math.round(perCore)} per core; ${segments} of ${Math.round(due)} segments, ` +
+        `playback stalled ${((100 * stood) / (moved + stood)).toFixed(2)} % of the time`,
     );
     return perCore;
   } finally {
@@ -62,7 +65,7 @@ async function bodies(port: number, viewers: number, forMs: number): Promise<num
   try {
     await sleep(5000);
     const cores = await coresOf(child.pid as number, forMs);
-    out(`undici: ${viewers} viewers, ${cores.toFixed(2)} cores: ${Math.round(viewers / cores)} a core`);
+    out(`undici: ${viewers} viewers, ${cores.toFixed(2)} cores: ${Math.round(viewers / cores)} per core`);
     return viewers / cores;
   } finally {
     child.kill('SIGKILL');

@@ -1,7 +1,7 @@
-// Requests per core-second of the http endpoint, in a real worker process with statistics and checks of status, against
-// autocannon and (where it is installed) wrk: same server, same number of connections, same counter (the server's), CPU
-// of the generator's process only. The server and the generator share the machine, so rounds alternate and medians are
-// compared.
+// Benchmark `http-rate`: requests per core-second of the `http` endpoint in a real worker process, with metrics and
+// status checks, compared with autocannon and, if installed, wrk. All use the same server, the same number of
+// connections and the server's request counter, and only the generator's CPU time is counted. The server and the
+// generator share the machine, so the rounds alternate and medians are compared.
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { out } from '../../node/adapters/terminal.ts';
 import type { BenchOptions, BenchResult } from '../bench-kit.ts';
 import { CONNECTIONS, compare, type Measured, paceOf, root, runCommand, runWorker, startServer } from './http-rate/rate.ts';
 
-export const about = 'requests per core-second of the http endpoint against autocannon and wrk';
+export const about = 'requests per core-second of the http endpoint, compared with autocannon and wrk';
 
 const wrkPath = '/usr/bin/wrk';
 
@@ -22,7 +22,7 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     autocannon: () => runCommand(server, forMs, process.execPath, autocannon),
   };
   if (existsSync(wrkPath)) generators.wrk = () => runCommand(server, forMs, wrkPath, ['-t1', `-c${CONNECTIONS}`, `-d${seconds}s`]);
-  else out('wrk is not installed (apt-get install wrk): left out');
+  else out('wrk is not installed (apt-get install wrk), so it is skipped');
   try {
     const { 'quilt http': figure = 0, autocannon: baseline = 0 } = await compare(generators, rounds);
     return { figure, unit: 'requests/core-second', baseline, reach: 1, reachIs: 'ratio', better: 'higher' };

@@ -1,8 +1,8 @@
-// What a bad last mile costs the packet engine, and whether it is what was asked for. Cost: packets sent and received a
-// CPU-second by endpoints with audio and video against echo.c, all of them with loss, delay and jitter both ways, against
-// none. Both run at once on one core, because a machine's speed changes by more than they differ;
-// packets that were lost on purpose are not counted. Truth: a plain socket of node:dgram counts what is missing by
-// sequence numbers, and reads from each timestamp when the packet was due. It fails when that is 5 % off.
+// Benchmark `impairment`: the CPU cost and the accuracy of last-mile impairment in the packet engine. Cost is packets
+// per CPU-second for audio and video endpoints against echo.c, with loss, delay and jitter in both directions, compared
+// with no impairment; both run concurrently on one core, because machine speed varies more than they differ, and
+// deliberately dropped packets are not counted. For accuracy, a plain node:dgram socket measures loss from sequence
+// numbers and delay from timestamps. The benchmark fails if a measurement is more than 5% off.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -14,20 +14,21 @@ import { measureDeltas } from './media/deltas.ts';
 import { METRICS, startEngineLoad } from './media/engine-load.ts';
 import { describeCores, HOST, type Lab, sleep, withLab } from './media/lab.ts';
 
-export const about = 'packets a CPU-second with a bad last mile against none; loss, delay and jitter at the far end against asked';
+export const about =
+  'packets per CPU-second with and without last-mile impairment; measured loss, delay and jitter compared with the configured values';
 
 const ENDPOINTS = 700;
 const PORT = 21_000;
 const PORTS = 4;
-/** The compiler shares the core, and is not done before the first reports have gone both ways. */
+/** The JIT compiler shares the core, and is not finished until the first RTCP reports have gone both ways. */
 const WARM_UP_MS = 5_000;
 const SENDING = { isSending: true, localPorts: 1, localPort: null, remoteSsrc: null } as const;
 const ASKED = { loss: 0.1, delay: 100, jitter: 10 };
 const OFF_MAX = 0.05;
-/** Of G.711. */
+/** RTP clock rate of G.711. */
 const TICKS_PER_MS = 8;
 
-/** Packets a CPU-second, against the echo. */
+/** Returns the packets per CPU-second against the echo server. */
 async function rateOf(lab: Lab, seconds: number, impairment?: Impairment): Promise<number> {
   const { program } = await startEngineLoad(lab, {
     ...SENDING,
@@ -41,7 +42,7 @@ async function rateOf(lab: Lab, seconds: number, impairment?: Impairment): Promi
   await sleep(WARM_UP_MS);
   const { cpuSeconds, tally } = await measureDeltas(program, seconds);
   await program.stop('SIGKILL');
-  // As much is lost each way: this many left, and were read again.
+  // Loss is equal in both directions, so the geometric mean is the number of packets that were sent and read back.
   const echoed = Math.sqrt(tally.sum(METRICS.packetsSent) * tally.sum(METRICS.packetsReceived));
   return (2 * echoed) / cpuSeconds;
 }
@@ -77,7 +78,7 @@ async function seenAtFarEnd(lab: Lab, seconds: number): Promise<typeof ASKED> {
   socket.close();
   await program.stop('SIGKILL');
   const { expected, received, transitMs, differenceMs } = sums;
-  // Two even draws from -j to j differ by two thirds of j on average.
+  // Two uniform samples from -j to j differ by two thirds of j on average.
   return { loss: 1 - received / expected, delay: transitMs / received, jitter: (1.5 * differenceMs) / received };
 }
 
@@ -100,10 +101,10 @@ export async function bench({ quick }: BenchOptions): Promise<BenchResult> {
     const wrong: string[] = [];
     for (const key of ['loss', 'delay', 'jitter'] as const) {
       const ratio = seen[key] / ASKED[key];
-      out(`  ${key}: asked ${ASKED[key]}, at the far end ${seen[key].toPrecision(4)}: ${ratio.toFixed(3)} times`);
+      out(`  ${key}: configured ${ASKED[key]}, measured ${seen[key].toPrecision(4)}: ${ratio.toFixed(3)} times`);
       if (!(Math.abs(ratio - 1) <= OFF_MAX)) wrong.push(key);
     }
-    if (wrong.length > 0) throw new Error(`not as asked for: ${wrong.join(', ')}`);
+    if (wrong.length > 0) throw new Error(`measurements differ from the configured values: ${wrong.join(', ')}`);
     return { figure, unit: 'packets/CPU-second', baseline, reach: 0.9, reachIs: 'ratio', better: 'higher' };
   });
 }

@@ -1,9 +1,8 @@
-// ingest-1000: five real voters (`seed` and `join --as-seed`, built as for a release) take in one window a second from
-// each of 1,000 lightweight senders for ten minutes. The windows are recorded from a real SIP, WebRTC and HTTP run, every
-// disk sync of a voter takes at least 5 ms, and one aggregator is killed halfway. The figure is the CPU time of the
-// coordinator's event loop. Each goal is printed with its result, and the benchmark fails unless the report has every
-// window exactly once.
-// INGEST_NODES (at least 51), INGEST_SECONDS and INGEST_VOTERS (3 or 5) change the size.
+// Benchmark `ingest-1000`: five real voters (`seed` and `join --as-seed`, from a release build) receive one window per
+// second from each of 1,000 lightweight senders for ten minutes. The windows are recorded from a real SIP, WebRTC and
+// HTTP run, every disk sync takes at least 5 ms, and one aggregator is killed halfway. The result is the CPU time of
+// the coordinator's event loop, and the benchmark fails unless the report has every window exactly once. INGEST_NODES
+// (at least 51), INGEST_SECONDS and INGEST_VOTERS (3 or 5) change the size.
 
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
@@ -21,16 +20,18 @@ import type { Sample } from './ingest-1000/probe.ts';
 import { CHECKED_METRIC, record, replayedScenario } from './ingest-1000/recording.ts';
 import { kill, rootPath, type Started, type SwarmKit, sleep, statusOf, ticketOf, until, withSwarmKit } from './kit/swarm-kit.ts';
 
-export const about =
-  "1,000 senders of real windows, slow syncs and a killed voter: percent of a core that the coordinator's event loop takes";
+export const about = "1,000 senders of real windows, slow syncs and a killed voter: percent of a core used by the coordinator's event loop";
 export const minutesMax = 30;
 
 const SYNC_MS = 5;
 const LOOP_PERCENT_MAX = 60;
 const STALL_MS_MAX = 200;
-/** What the timeline of these windows needs in its first hour, after which it stops growing, and the noise of the measure. */
+/** Allows for the timeline's growth in its first hour, after which it stops growing, and for measurement noise. */
 const GROWTH_MB_PER_MIN_MAX = 10;
-/** Memory is judged on this last part of the run: heaps take a minute to reach their size, also after the voter is killed. */
+/**
+ * Memory growth is evaluated on this last fraction of the run, because heaps take a minute to stabilize, also after the
+ * voter is killed.
+ */
 const SETTLED_SHARE = 0.4;
 const FORMING_MS_MAX = 600_000;
 
@@ -86,7 +87,7 @@ function samplesOf(kit: SwarmKit, { pid }: Voter, fromMs: number, toMs: number):
   return lines.map((line) => JSON.parse(line) as Sample).filter(({ wallMs }) => wallMs >= fromMs && wallMs <= toMs);
 }
 
-/** The least-squares slope of the resident memory, in MB a minute. */
+/** Returns the least-squares slope of the resident memory, in MB per minute. */
 function memorySlope(samples: readonly Sample[]): number {
   const mean = (value: (sample: Sample) => number): number => samples.reduce((sum, sample) => sum + value(sample), 0) / samples.length;
   const [middleMs, middleBytes] = [mean(({ wallMs }) => wallMs), mean(({ residentBytes }) => residentBytes)];
@@ -141,14 +142,14 @@ function costGoals({ loopPercent, stallMs }: Costs, all: readonly Costs[]): Goal
     },
     { goal: `its longest stall at most ${STALL_MS_MAX} ms`, result: `${stallMs.toFixed(0)} ms`, isMet: stallMs <= STALL_MS_MAX },
     {
-      goal: `memory flat (at most ${GROWTH_MB_PER_MIN_MAX} MB a minute on every voter)`,
-      result: `${growth.toFixed(1)} MB a minute`,
+      goal: `memory flat (at most ${GROWTH_MB_PER_MIN_MAX} MB per minute on every voter)`,
+      result: `${growth.toFixed(1)} MB per minute`,
       isMet: growth <= GROWTH_MB_PER_MIN_MAX,
     },
   ];
 }
 
-/** Without these, the other figures mean nothing. */
+/** The other results are meaningless unless these goals are met. */
 function deliveryGoals(summary: Summary | null, { state, totals }: Fleet, planned: number): Goal[] {
   const { windows, checked, retransmitted } = totals;
   const metrics = summary?.categories.flatMap((category) => category.metrics) ?? [];
@@ -192,7 +193,7 @@ async function measure(kit: SwarmKit, fleet: Fleet, voters: readonly Voter[], { 
   const [fromMs, term, cpuBefore] = [wallNowMs(), state.coordinator!.term, process.cpuUsage()];
   const name = state.facts.hellos.get(state.coordinator!.node)?.body.capabilities.labels.name;
   const coordinator = voters.find((voter) => voter.name === name)!;
-  // The seed stays, because it receives the report.
+  // The seed is never killed, because it receives the report.
   const victim = voters.findLast((voter) => voter !== coordinator)!;
   await sleep(seconds * 500);
   kill(victim.pid);
@@ -204,7 +205,7 @@ async function measure(kit: SwarmKit, fleet: Fleet, voters: readonly Voter[], { 
   const isSealed = (): true | null => (state.chain.phase === 'sealed' && existsSync(path)) || null;
   await until('the run is sealed', isSealed, survivors, 120_000).catch((error: Error) => console.log(error.message));
   const reportMs = wallNowMs() - toMs;
-  // Until the voters have taken a sample with the report behind them.
+  // Wait until the voters have taken a sample after the report.
   await sleep(1500);
 
   const costsOfVoter = (voter: Voter): Costs => {
@@ -218,7 +219,7 @@ async function measure(kit: SwarmKit, fleet: Fleet, voters: readonly Voter[], { 
     `* coordinator; ${state.coordinator!.term - term} elections; the run was sealed ${(reportMs / 1000).toFixed(1)} s after the load`,
   );
   const sendersPercent = (user + system) / 10 / (toMs - fromMs);
-  console.log(`the senders took ${sendersPercent.toFixed(0)} % of a core, ${((1e4 * sendersPercent) / nodes).toFixed(0)} us a window`);
+  console.log(`the senders used ${sendersPercent.toFixed(0)} % of a core, ${((1e4 * sendersPercent) / nodes).toFixed(0)} us per window`);
   const summary = existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Summary) : null;
   const required = deliveryGoals(summary, fleet, nodes * seconds);
   for (const { goal, result, isMet } of [...costGoals(costs.get(coordinator)!, [...costs.values()]), ...required])

@@ -1,5 +1,5 @@
-// Calls of a type that stand in a real worker, with all statistics, against the embedded target's echo on the other
-// core. `sip` and `h323` get the same media and the same peer, so that one is the other's baseline.
+// Holds established calls in a real worker, with all metrics on, against the embedded target's echo on the other core.
+// `sip` and `h323` use the same media and peer, so each is the other's baseline.
 
 import { measureDeltas } from '../media/deltas.ts';
 import { HOST, type Lab, root, sleep } from '../media/lab.ts';
@@ -12,13 +12,13 @@ export interface HeldInit {
   readonly type: (typeof TYPES)[number];
   readonly calls: number;
   readonly video: 'video-150k' | false;
-  /** Of the ramp, and of the measurement. */
+  /** Duration of the ramp, and of the measurement. */
   readonly seconds: number;
 }
 
 export interface Held {
   readonly cores: number;
-  /** After garbage was collected. */
+  /** Measured after a garbage collection. */
   readonly residentBytes: number;
   readonly words: string;
 }

@@ -1,5 +1,5 @@
-// The plain way: each viewer asks for the playlist and a segment every two seconds with undici, and reads the bodies. No
-// player, no statistics.
+// The baseline client: each viewer requests the playlist and a segment every two seconds with undici, and reads the
+// bodies. It has no player and records no metrics.
 
 import { Agent, request } from 'undici';
 

@@ -1,5 +1,5 @@
-// A live stream as nginx serves one: a playlist that is written anew for each segment, and segments that are one file
-// under all names. nginx sends from memory, so what the viewers cost is not lost in what the server does.
+// A live HLS stream served by nginx: a playlist that is rewritten for each segment, and one file that is served for all
+// segment names. nginx sends from memory, so that the server's cost does not mask that of the viewers.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

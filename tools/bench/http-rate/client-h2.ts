@@ -1,4 +1,5 @@
-// Node's own HTTP/2 client at its plainest, for the h2-rate benchmark: as many connections, one request at a time each.
+// A minimal client on Node's own HTTP/2, for the h2-rate benchmark. It opens the same number of connections, each with
+// one request at a time.
 
 import { connect } from 'node:http2';
 

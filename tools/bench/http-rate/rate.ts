@@ -1,5 +1,5 @@
-// What the benches of requests have in common: a server that counts what it answered, a worker as its node forks it,
-// other generators as commands, and the processor time that each of them used.
+// Shared code of the HTTP request benchmarks: a server that counts its responses, a standalone worker, other load
+// generators run as commands, and the measurement of their CPU time.
 
 import { type ChildProcess, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -14,7 +14,7 @@ export const CONNECTIONS = 50;
 const WARM_UP_MS = 2_000;
 export const root = fileURLToPath(new URL('../../../', import.meta.url));
 
-/** How often and how long each generator is measured; a command is told to run for `seconds`, which outlasts that. */
+/** Returns the number of rounds and the measurement time. An external command is run for `seconds`, which is longer. */
 export function paceOf(isQuick: boolean): { readonly rounds: number; readonly forMs: number; readonly seconds: string } {
   const [rounds, forMs] = isQuick ? [1, 4_000] : [5, 6_000];
   return { rounds, forMs, seconds: String(Math.ceil((WARM_UP_MS + forMs) / 1000) + 5) };
@@ -26,7 +26,7 @@ export interface Server {
   readonly close: () => void;
 }
 
-/** `file`: beside this one. */
+/** `file` is relative to this folder. */
 export async function startServer(file: string): Promise<Server> {
   const child = fork(join(root, 'tools/bench/http-rate', file));
   const [{ port }] = (await once(child, 'message')) as [{ port: number }];
@@ -63,7 +63,7 @@ async function end(child: ChildProcess): Promise<void> {
   await once(child, 'exit');
 }
 
-/** A worker as its node forks it, with the load of one claim. */
+/** Measures a standalone worker with the load of one claim. */
 export async function runWorker(server: Server, forMs: number, scheme = 'http', options = {}): Promise<Measured> {
   const url = `${scheme}://127.0.0.1:${server.port}/`;
   const behavior = { ...options, requests: [{ name: 'root', url, checks: [{ status: 200 }] }] };
@@ -94,7 +94,7 @@ export async function runCommand(
   }
 }
 
-/** Each generator in turn, several times over: the medians of requests per core-second. */
+/** Runs the generators in turn for several rounds, and returns their median requests per core-second. */
 export async function compare(
   generators: Readonly<Record<string, () => Promise<Measured>>>,
   rounds: number,

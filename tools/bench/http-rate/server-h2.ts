@@ -1,4 +1,4 @@
-// The server of the h2-rate benchmark: server.ts with HTTP/2 and TLS.
+// The server of the h2-rate benchmark: like server.ts, but with HTTP/2 and TLS.
 
 import { createSecureServer, type ServerHttp2Session } from 'node:http2';
 import type { AddressInfo } from 'node:net';

@@ -1,5 +1,5 @@
-// The server of the http-rate benchmark: the least that node:http can be, in a process of its own. It counts what it
-// answered, so that all generators are judged by the same counter and none by its own word.
+// The server of the http-rate benchmark: a minimal node:http server in a separate process. It counts its responses, so
+// that all generators are measured by the same counter rather than by their own reports.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -1,5 +1,5 @@
-// The benchmark's senders (sender.ts) and what they do in each phase of the run. They share one copy of the voters' log
-// entries, from which the product's own code derives the coordinator and each sender's aggregators.
+// Drives the benchmark's senders (sender.ts) through each phase of the run. They share one copy of the voters' log
+// entries, from which the production code derives the coordinator and each sender's aggregators.
 
 import { founderOf, type Ticket } from '../../../bootstrap/ticket.ts';
 import { monotonicNowMs, wallNowMs } from '../../../node/adapters/clock.ts';
@@ -38,7 +38,7 @@ interface Member {
 }
 
 export class Fleet {
-  /** Holds the voters' entries only, and is never stepped. */
+  /** Holds only the voters' entries, and is never stepped. */
   readonly state: NodeState;
   readonly totals = { windows: 0, checked: 0, retransmitted: 0 };
   readonly #ticket: Ticket;
@@ -57,7 +57,7 @@ export class Fleet {
     this.state = createNode(config as unknown as NodeConfig, clock.nowMs());
   }
 
-  /** Starts to follow the voters' log. */
+  /** Starts following the voters' log. */
   async watch(): Promise<void> {
     const message = (heard: Message): void => void (heard.type === 'entries' && receive(this.state, noEffects(), heard.entries, null));
     this.#watcher = await createSender(this.#ticket, { message, ack: () => {} });
@@ -65,7 +65,7 @@ export class Fleet {
     this.#timer = setInterval(() => this.#tick(), TICK_MS);
   }
 
-  /** Connects every sender to every voter. They say hello afterward, so that the run starts when all are connected. */
+  /** Connects every sender to every voter. The hellos are sent afterwards, so that the run starts only when all are connected. */
   async join(): Promise<void> {
     const { chain, facts } = this.state;
     const addresses = [...chain.voters].map((voter) => facts.hellos.get(voter)!.body.addresses[0]!);
@@ -102,7 +102,7 @@ export class Fleet {
     }
   }
 
-  /** Negative before T0; null while T0 is not decided. */
+  /** Returns the time since T0, which is negative before T0, or null if T0 has not been decided. */
   sinceT0Ms(): number | null {
     const { t0SwarmMs } = this.state.chain;
     return t0SwarmMs === null ? null : clock.nowMs() + this.#heard.offsetMs - t0SwarmMs;
@@ -152,7 +152,7 @@ export class Fleet {
     return this.#recording.replay(Math.round(phase * this.#ticket.expectNodes), number, startMs, claims);
   }
 
-  /** Asks every voter for the new entries of all voters. */
+  /** Requests the new entries of all voters from every voter. */
   #follow(): void {
     const { chain, log } = this.state;
     const after = Object.fromEntries([...chain.votersEver].map((voter) => [voter, heldSeq(log, voter)]));

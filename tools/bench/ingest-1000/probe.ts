@@ -1,5 +1,5 @@
-// Imported into each voter's process with --import. Once a second it appends a sample of the main event loop and of the
-// process to a file named after the process id, in the working directory.
+// Loaded into each voter's process with --import. Once per second, it appends a sample of the main event loop and of
+// the process to a file in the working directory that is named after the process ID.
 
 import { appendFileSync, readFileSync } from 'node:fs';
 import { monitorEventLoopDelay, performance } from 'node:perf_hooks';
@@ -10,10 +10,10 @@ import { wallNowMs } from '../../../node/adapters/clock.ts';
 export interface Sample {
   readonly wallMs: number;
   readonly loopCpuMs: number;
-  /** Also counts the time in which the loop waited for a core. */
+  /** Includes the time for which the loop was waiting for a core. */
   readonly loopActiveMs: number;
   readonly processCpuMs: number;
-  /** The longest since the previous sample. */
+  /** The longest event loop stall since the previous sample. */
   readonly stallMs: number;
   readonly residentBytes: number;
   readonly writtenBytes: number;
@@ -27,7 +27,7 @@ if (isMainThread) {
   delays.enable();
   let sampledMs = performance.now();
   setInterval(() => {
-    // Resetting the histogram loses the interval that is under way, so this timer's own lateness counts too.
+    // Resetting the histogram loses the interval in progress, so this timer's own lateness is counted too.
     const lateMs = performance.now() - sampledMs - 1000;
     sampledMs = performance.now();
     const sample: Sample = {

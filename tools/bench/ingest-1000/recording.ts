@@ -1,5 +1,5 @@
-// Records the windows of one real node that runs SIP, WebRTC and HTTP endpoints, and replays them under other numbers,
-// times and claims. Everything but those is encoded only once, so that a replayed window costs its sender little.
+// Records the windows of one real node that runs SIP, WebRTC and HTTP endpoints, and replays them with other numbers,
+// times and claims. The rest of a window is encoded only once, so replaying is cheap.
 
 import { join } from 'node:path';
 import { decode, encode } from '@ipld/dag-cbor';
@@ -50,7 +50,7 @@ function groups(sipPort: number, load: (perMeeting: number) => string, meeting: 
         - { name: poll, url: '/api/meetings/${meeting.id}' }`;
 }
 
-/** The same groups for `nodes` nodes, without meetings to provision. No load is ever sent to its targets. */
+/** Returns a scenario with the same groups for `nodes` nodes, without meetings to provision. No load is ever sent to its targets. */
 export function replayedScenario(nodes: number, seconds: number): string {
   const load = (perMeeting: number): string =>
     `load: { endpoints: ${nodes * MEETINGS * perMeeting}, shape: [{ step: 100%, for: ${seconds}s }] }`;
@@ -70,7 +70,7 @@ interface Recorded {
 
 export interface Recording {
   readonly meanBytes: number;
-  /** The same arguments give the same window, so a sender needs no spool. `checked` is its sum of CHECKED_METRIC. */
+  /** Deterministic, so that a sender needs no spool. `checked` is the window's sum of CHECKED_METRIC. */
   replay(sender: number, number: number, startMs: number, claims: readonly string[]): { frame: WindowFrame; checked: number };
 }
 
@@ -104,7 +104,8 @@ ${groups(target.sipPort ?? 0, load, { uri: `\${meeting.sipUri}`, id: `\${meeting
     replay(sender, number, startMs, claims) {
       const { body, load, checked } = windows[(sender + number) % windows.length]!;
       const rows = load.map(({ group, owned, active }) => [group, owned, active, number === 1 ? active : 0, 0, 0, claims]);
-      // A window is a CBOR list of eight: version, number, start, duration, the three parts of the body, and the load.
+      // A window is a CBOR list of eight items: version, number, start, duration, the three parts of the body, and the
+      // load.
       const head = encode([1, number, startMs, 1000]).with(0, 0x88);
       return { frame: { number, payload: Buffer.concat([head, body, encode(rows)]) }, checked };
     },

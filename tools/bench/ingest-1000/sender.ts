@@ -1,5 +1,5 @@
-// A load node reduced to what its voters see of it: an identity, a libp2p connection to every voter, signed log entries,
-// status reports, and the real window sender. It has no core, no store and no workers, and takes no part in gossip.
+// A load node reduced to what its voters see: an identity, a libp2p connection to every voter, signed log entries,
+// status reports, and the real window sender. It has no core, store or workers, and does not take part in gossip.
 
 import type { Ticket } from '../../../bootstrap/ticket.ts';
 import { makeIdentity } from '../../../node/adapters/identity.ts';
@@ -24,7 +24,7 @@ import { createProver, ed25519Keys, type Prover } from '../../../node/wire/deliv
 import { createEntryCodec } from '../../../node/wire/entry-codec.ts';
 import { createMessageCodec } from '../../../node/wire/message-codec.ts';
 
-/** Handshakes wait for the two cores that all senders and voters share. */
+/** A long dial timeout, because all senders and voters share two cores. */
 const LIMITS = { ...DEFAULT_MESH_LIMITS, dialMsMax: 60_000 };
 
 export interface SenderHandlers {
@@ -65,7 +65,7 @@ export async function createSender({ swarmId, swarmKey }: Ticket, heard: SenderH
       if (ack?.type === 'ack') heard.ack(from, ack);
     },
     gossip: () => {},
-    request: () => Promise.reject(new Error('a sender answers no requests')),
+    request: () => Promise.reject(new Error('a sender does not respond to requests')),
     peerUp: () => {},
     peerDown: () => {},
   };
@@ -75,7 +75,8 @@ export async function createSender({ swarmId, swarmKey }: Ticket, heard: SenderH
   await host.handle(`${prefix}/direct`, inbound.onDirect);
   await host.handle(`${prefix}/delivery`, inbound.onDelivery);
   await host.start();
-  // Without a subscription, gossipsub's heartbeat sends nothing. 1,000 of them would only take the voters' cores.
+  // Without a subscription, gossipsub's heartbeat sends nothing, and 1,000 heartbeat timers would only take CPU from
+  // the voters.
   clearTimeout((host.services.gossip as unknown as { status: { heartbeatTimeout: NodeJS.Timeout } }).status.heartbeatTimeout);
   const direct = openChannel(host, `${prefix}/direct`);
   const delivery = openChannel(host, `${prefix}/delivery`);

@@ -1,14 +1,15 @@
-// Machines on one bridge, as network namespaces: each has an address, so that a target can tell who asked, and each can
-// be cut off from the others' mesh while the target stays in reach. Needs root, iproute2 and nftables.
+// Simulates machines on one bridge with network namespaces. Each has its own address, so that a target can identify the
+// sender, and each can be partitioned from the mesh while the target stays reachable. Requires root, iproute2 and
+// nftables.
 
 import { execFileSync } from 'node:child_process';
 
 export interface BridgeLab {
   readonly hubAddress: string;
   addressOf(machine: number): string;
-  /** The words before a command that make it run on this machine; 0 is the hub. */
+  /** Returns the command prefix that runs a command on this machine. Machine 0 is the hub. */
   inside(machine: number): readonly string[];
-  /** Nothing but what comes from and goes to this port of the hub passes. */
+  /** Drops all traffic of the machine except that to and from this port of the hub. */
   cut(machine: number, portLeft: number): void;
   heal(machine: number): void;
   close(): void;
@@ -23,7 +24,7 @@ const run = (program: string, words: readonly string[], input = ''): void => {
 };
 const ip = (...words: string[]): void => run('ip', words);
 
-/** The hub, which has the bridge, and machines 1 to `count`. */
+/** Creates the hub, which has the bridge, and machines 1 to `count`. */
 export function openBridgeLab(count: number): BridgeLab {
   const spaceOf = (machine: number): string => `${PREFIX}-${machine}`;
   const inside = (machine: number): string[] => ['ip', 'netns', 'exec', spaceOf(machine)];
@@ -35,7 +36,7 @@ export function openBridgeLab(count: number): BridgeLab {
       try {
         ip('netns', 'delete', spaceOf(machine));
       } catch {
-        // It never came to be.
+        // The namespace was never created.
       }
     }
   };

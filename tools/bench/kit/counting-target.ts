@@ -1,5 +1,5 @@
-// A server that answers everything and writes down who asked when, a line a request: `WALL_MS ADDRESS`. Started on
-// another machine than the nodes: node counting-target.ts ADDRESS PORT FILE
+// A server that responds to every request and logs it as one line: `WALL_MS ADDRESS`. Run it on a different machine
+// from the nodes: node counting-target.ts ADDRESS PORT FILE
 
 import { createWriteStream } from 'node:fs';
 import { createServer } from 'node:http';

@@ -1,5 +1,5 @@
-// A worker process as its node forks it, with all the load of a scenario and without a swarm around it: what one core of
-// the generator costs.
+// Starts a single worker process as a node would, with all the load of a scenario and without a swarm. It is used to
+// measure what one core of the generator can do.
 
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,12 +18,12 @@ const GRANT_MS = 3_600_000;
 
 export interface OneWorker {
   readonly pid: number;
-  /** Hears what the worker tells its node once a second. */
+  /** Subscribes to the deltas that the worker sends to its node once per second. */
   readonly onDelta: (listener: (delta: Extract<FromWorker, { type: 'delta' }>) => void) => void;
   readonly close: () => Promise<void>;
 }
 
-/** `targets`: host:port, as the manifest would list them. */
+/** `targets` are host:port pairs, as the manifest would list them. */
 export async function startWorker(scenario: object, targets: readonly string[]): Promise<OneWorker> {
   const scenarioText = JSON.stringify(scenario);
   const types = await loadEndpointTypes();

@@ -1,6 +1,6 @@
-// Requests within a call (RFC 3261, section 12.2.2): BYE, re-INVITE (hold and resume), UPDATE (RFC 3311), INFO with
-// digits, PRACK, OPTIONS. Each keeps the order of CSeq; one at a time may change the media. ACK has no answer and is
-// answering.ts's part, a CANCEL is about a transaction and is agent.ts's.
+// Handles in-dialog requests (RFC 3261, section 12.2.2): BYE, re-INVITE (hold and resume), UPDATE (RFC 3311), INFO with
+// DTMF digits, PRACK and OPTIONS. CSeq order is enforced, and only one request at a time may change the media. ACK is
+// handled in answering.ts, and CANCEL in agent.ts.
 
 import { contactsOf as contactsIn, parseMediaType, parseRAck } from '../../../node/wire/sip/headers.ts';
 import { headerOf, type SipHeader, type SipRequest } from '../../../node/wire/sip/message.ts';
@@ -15,14 +15,14 @@ function answer(bridge: Bridge, transaction: ServerTransaction, status: number, 
   bridge.transactions.respond(transaction, { status, headers });
 }
 
-/** A target refresh (12.2): from now on our requests go there. */
+/** A target refresh (12.2): later requests are sent to the new contact. */
 function refreshTarget(call: Call, request: SipRequest): void {
   const contacts = contactsIn(request);
   const uri = typeof contacts === 'object' ? contacts?.[0]?.uri : undefined;
   if (uri !== undefined) call.remoteTarget = uri;
 }
 
-/** re-INVITE, and UPDATE with an offer: other media, if that can be had. */
+/** Renegotiates the media for a re-INVITE, or for an UPDATE with an offer. */
 async function changeMedia(bridge: Bridge, call: Call, transaction: ServerTransaction): Promise<void> {
   const { request } = transaction;
   const isInvite = request.method === 'INVITE';
@@ -30,7 +30,7 @@ async function changeMedia(bridge: Bridge, call: Call, transaction: ServerTransa
   if (timer === 422) return answer(bridge, transaction, 422, [{ name: 'min-se', value: String(MIN_SE_S) }]);
   const session = sessionOf(bridge, request);
   if (session === 400) return answer(bridge, transaction, 400);
-  // RFC 3311, 5.2, and RFC 3261, 14.2: not while another offer is open.
+  // RFC 3311, 5.2, and RFC 3261, 14.2: reject while another offer is pending.
   if (call.state === 'ringing' || call.isChanging || (!isInvite && call.unacknowledged?.isOffer === true)) {
     return answer(bridge, transaction, 500, [{ name: 'retry-after', value: '1' }]);
   }
@@ -40,7 +40,7 @@ async function changeMedia(bridge: Bridge, call: Call, transaction: ServerTransa
   call.isChanging = true;
   const problem = lines === null ? null : await applyLines(bridge, call, lines);
   call.isChanging = false;
-  // RFC 3261, 15.1.2: what still waits when the BYE comes is terminated.
+  // RFC 3261, 15.1.2: a request that is still pending when the BYE arrives is terminated.
   if (call.state !== 'answered') return answer(bridge, transaction, 487);
   if (problem !== null) return answer(bridge, transaction, 500, [warning(399, problem)]);
   if (isInvite) return sendOk(bridge, call, transaction, timer, session === 'none');
@@ -49,7 +49,7 @@ async function changeMedia(bridge: Bridge, call: Call, transaction: ServerTransa
   startSessionTimer(bridge, call, timer);
 }
 
-/** UPDATE without an offer refreshes the session and its target. */
+/** An UPDATE without an offer refreshes the session and its target. */
 function receiveUpdate(bridge: Bridge, call: Call, transaction: ServerTransaction): void {
   const { request } = transaction;
   if (request.body.length > 0) return void changeMedia(bridge, call, transaction);
@@ -60,7 +60,7 @@ function receiveUpdate(bridge: Bridge, call: Call, transaction: ServerTransactio
   if (call.state === 'answered') startSessionTimer(bridge, call, timer);
 }
 
-/** One digit: `Signal=5` of application/dtmf-relay, or the bare one of application/dtmf. Null for what is neither. */
+/** Parses one DTMF digit: `Signal=5` for application/dtmf-relay, or a bare digit for application/dtmf. Returns null for anything else. */
 export function digitOf(type: string, body: string): string | null {
   const found = type === 'application/dtmf-relay' ? /^\s*Signal\s*=\s*([0-9A-D*#])\s*$/im.exec(body) : /^\s*([0-9A-D*#])\s*$/i.exec(body);
   return found?.[1]?.toUpperCase() ?? null;
@@ -77,7 +77,7 @@ function receiveInfo(bridge: Bridge, call: Call, transaction: ServerTransaction)
   call.seat.receiveDigit(digit);
 }
 
-/** RFC 3262, 3: only for the 180 that waits for it. */
+/** RFC 3262, section 3: a PRACK is accepted only for the 180 that awaits it. */
 function receivePrack(bridge: Bridge, call: Call, transaction: ServerTransaction): void {
   const rack = parseRAck(headerOf(transaction.request, 'rack') ?? '');
   const isAwaited = call.awaited.has('prack') && rack?.rseq === 1 && rack.cseq === call.invite.request.cseq && rack.method === 'INVITE';
@@ -105,12 +105,12 @@ export function receiveInDialog(bridge: Bridge, call: Call, transaction: ServerT
     case 'PRACK':
       return receivePrack(bridge, call, transaction);
     default:
-      // OPTIONS, and REGISTER, which means nothing in a call.
+      // OPTIONS, or REGISTER, which is not allowed in a dialog.
       return answer(bridge, transaction, request.method === 'OPTIONS' ? 200 : 405, capabilityHeaders);
   }
 }
 
-/** RFC 3261, 15.1.2: an INVITE that still waits is answered 487. */
+/** RFC 3261, 15.1.2: a pending INVITE gets a 487. */
 function receiveBye(bridge: Bridge, call: Call, transaction: ServerTransaction): void {
   answer(bridge, transaction, 200);
   if (call.state === 'ringing') call.invite.onCancel?.();

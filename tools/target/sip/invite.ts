@@ -1,7 +1,7 @@
-// A new INVITE: to whom it is, whether the caller can be served, and ringing until all that the answer waits for is
-// there: the ports, the set time and, for a reliable 180 (RFC 3262), its PRACK. A registered user is not called by us:
-// the caller is told where to find it (302). Faults and credentials come before (arrival.ts), what the answer starts
-// after (answering.ts).
+// Handles a new INVITE: resolves the callee, checks whether the call can be accepted, and rings until the media ports
+// are open, the configured delay has passed and any reliable 180 (RFC 3262) has its PRACK. A call to a registered user
+// is redirected with 302 rather than forwarded. Faults and credentials are handled earlier (arrival.ts), and the 200
+// response later (answering.ts).
 
 import { contactsOf as contactsIn, tokenList } from '../../../node/wire/sip/headers.ts';
 import type { SipHeader } from '../../../node/wire/sip/message.ts';
@@ -18,7 +18,7 @@ import { repeat } from './repeat.ts';
 import { MIN_SE_S, type SessionTimer, sessionTimerOf } from './session-timer.ts';
 import type { ServerTransaction } from './transactions.ts';
 
-/** A call that may ring. */
+/** An INVITE that has been accepted and may ring. */
 interface Welcome {
   readonly meeting: Meeting;
   readonly remoteTarget: string;
@@ -32,7 +32,7 @@ interface Refusal {
   readonly headers?: readonly SipHeader[];
 }
 
-/** RFC 3261, 13.3.1; what 8.2 asks of every request was asked before. */
+/** RFC 3261, 13.3.1. The checks of section 8.2 for all requests have already been made. */
 function judge(bridge: Bridge, { request }: ServerTransaction): Welcome | Refusal {
   const { service, registrar, calls } = bridge;
   const contacts = contactsIn(request);

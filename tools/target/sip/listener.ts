@@ -1,6 +1,6 @@
-// The SIP port: UDP and TCP under one number (RFC 3261, 18.2.1). Bytes become messages here, and what is no message is
-// counted by kind and answered where its sender is owed an answer. Connections are bounded in number, in what they may
-// leave unread, and in how long they may stay in the middle of a message. What messages mean is agent.ts's part.
+// The SIP listener: UDP and TCP on one port number (RFC 3261, 18.2.1). It parses bytes into messages; malformed input
+// is counted by kind and gets an error response where one is required. It limits the number of connections, their
+// unsent data, and how long they may pause within a message. The messages are interpreted in agent.ts.
 
 import { createServer, type Server, type Socket } from 'node:net';
 import type { NetAddress, UdpNetwork, UdpSocket } from '../../../node/media/udp.ts';
@@ -26,12 +26,12 @@ export interface ListenerInit {
   readonly onMessage: (message: SipMessage, from: Flow) => void;
 }
 
-/** A burst of calls waits here while this process does something else: 5,000 messages or so. */
+/** Holds a burst of about 5,000 messages while the process is busy. */
 const BUFFER_BYTES = 4_194_304;
 const UNSENT_BYTES_MAX = 1_048_576;
 /**
- * In the middle of a message, and silent for longer: half open (RFC 3261 has no bound; 64 T1 is its patience
- * elsewhere).
+ * A connection that is silent this long within a message is closed as half-open. RFC 3261 sets no limit, so its usual
+ * timeout of 64 * T1 is used.
  */
 const HALF_MESSAGE_MS = 32_000;
 const BIND_ATTEMPTS = 20;
@@ -39,13 +39,13 @@ const BIND_ATTEMPTS = 20;
 function refuseMalformed(service: Service, failure: SipParseFailure, from: Flow): void {
   tick(service.counters.sip.malformed, failure.kind);
   const { answer, partial, detail } = failure;
-  // Nobody answers an ACK, and a request without a From or a Call-ID would not know its answer.
+  // An ACK gets no response, and a response to a request without From or Call-ID could not be matched.
   if (answer === null || partial === null || partial.method === 'ACK') return;
   const reason = `${failure.kind} ${detail}`.replace(/[^\x20-\x7e]/g, ' ').slice(0, 80);
   from.send(writeResponse(partial, { status: answer, reason, toTag: 'malformed', receivedHost: from.host, rport: from.port }));
 }
 
-/** One connection: a flow and its framer. */
+/** Serves one TCP connection, with its flow and its framer. */
 function serve({ service, onMessage }: ListenerInit, socket: Socket, port: number): void {
   const { remoteAddress, remotePort, localAddress } = socket;
   if (remoteAddress === undefined || remotePort === undefined || localAddress === undefined) return void socket.destroy();
@@ -76,7 +76,7 @@ function serve({ service, onMessage }: ListenerInit, socket: Socket, port: numbe
     if (framer.pendingBytes() > 0) socket.destroy();
   });
   socket.on('data', (bytes: Buffer) => framer.push(bytes));
-  // A peer may reset at any moment; `close` follows and is enough.
+  // A peer can reset at any time. The `close` event that follows is sufficient.
   socket.on('error', () => {});
   socket.on('close', () => {
     if (framer.pendingBytes() > 0) tick(service.counters.sip.malformed, 'cut-off');
@@ -119,7 +119,7 @@ function listenTcp(init: ListenerInit, port: number, sockets: Set<Socket>): Prom
   });
 }
 
-/** Rejects with the system's error when the port is taken. */
+/** Rejects with the system error if the port is in use. */
 export async function openListener(init: ListenerInit): Promise<Listener> {
   const { service, network, host, onMessage } = init;
   const { sipPort } = service.options;
@@ -128,7 +128,7 @@ export async function openListener(init: ListenerInit): Promise<Listener> {
   const flowOf = createUdpFlows(() => udp!, createLocalHosts(host));
 
   function onPacket(bytes: Uint8Array, peer: NetAddress): void {
-    // Keep-alives (RFC 5626: line ends; some phones: four zero bytes) are no messages.
+    // Ignore keep-alives: CRLFs (RFC 5626), or the four zero bytes that some phones send.
     if (bytes.length <= 4) return;
     const parsed = parseSip(bytes);
     if (parsed.ok) onMessage(parsed.message, flowOf(peer));

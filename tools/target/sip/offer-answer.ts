@@ -1,16 +1,16 @@
-// What the bridge takes of an offer (RFC 3264) and offers itself when a caller sends none: one audio line (PCMU, PCMA,
-// Opus, telephone-event) and one video line (H.264, VP8), plain RTP. Every further line, every other kind and every
-// secured one is refused in its place. Its own and not the generator's negotiation, so that both are wrong only when
-// both misread the RFC. Ports come from media.ts.
+// SDP offer/answer (RFC 3264) for the bridge. It accepts one audio line (PCMU, PCMA, Opus, telephone-event) and one
+// video line (H.264, VP8) over plain RTP, rejects all other lines, and makes an offer if the caller sends none. It is
+// independent of the generator's negotiation, so that a shared misreading of the RFC is less likely. Ports are
+// allocated in media.ts.
 
 import { isIP } from 'node:net';
 import type { Direction, MediaDescription, SdpCodec, SessionDescription } from '../../../node/wire/sdp.ts';
 import type { StreamFormat, StreamPlan } from '../calls/media-stream.ts';
 
-/** One m-line as we answer it: a plan for a stream, or none where it is refused. */
+/** One m-line of our answer: the plan for its stream, or null if it is rejected. */
 export interface Line {
   readonly plan: StreamPlan | null;
-  /** Our description but for port and host. */
+  /** Our media description, without the port and host. */
   readonly media: MediaDescription;
 }
 
@@ -45,8 +45,8 @@ function refused(media: MediaDescription): Line {
 }
 
 /**
- * What the peer's line and our part of it settle. `before`: the stream's plan until now; the old hold (c=0.0.0.0) names
- * no address and keeps its.
+ * Combines the peer's line with our codec choice. `before` is the stream's previous plan, whose address is kept for an
+ * RFC 2543 hold (c=0.0.0.0).
  */
 function settle(kind: 'audio' | 'video', theirs: MediaDescription, codec: SdpCodec, before: StreamPlan | null): StreamPlan {
   const direction = MIRRORED[theirs.direction];
@@ -63,8 +63,8 @@ function settle(kind: 'audio' | 'video', theirs: MediaDescription, codec: SdpCod
 }
 
 /**
- * The answer to an offer, line by line; `before`: the plans of a re-INVITE's streams, by line. All lines may be
- * refused: then answer 488.
+ * Answers an offer line by line. `before` holds the plans of the existing streams in a re-INVITE. If all lines are
+ * rejected, the caller responds with 488.
  */
 export function answerLines(offer: SessionDescription, before: readonly (StreamPlan | null)[]): Line[] {
   const taken = new Set<string>();
@@ -82,7 +82,7 @@ export function answerLines(offer: SessionDescription, before: readonly (StreamP
   });
 }
 
-/** What we offer to an INVITE without a body. */
+/** Returns our offer for an INVITE without a body. */
 export function offerLine(): Line {
   const codecs: SdpCodec[] = [
     { payloadType: 0, name: 'PCMU', clockRateHz: 8000 },
@@ -105,9 +105,7 @@ export function offerLine(): Line {
   return { plan, media };
 }
 
-/**
- * What the answer to a line of our offer makes of it; null when it is declined. `before`: the stream's plan until now.
- */
+/** Applies the answer to one line of our offer. Returns null if the line was declined. `before` is the stream's previous plan. */
 export function settleOffer(offered: MediaDescription, theirs: MediaDescription, before: StreamPlan | null): StreamPlan | null {
   const { kind } = theirs;
   if (kind !== offered.kind || !isServed(kind) || theirs.port === 0 || isIP(theirs.host) === 0) return null;
@@ -115,7 +113,7 @@ export function settleOffer(offered: MediaDescription, theirs: MediaDescription,
   return codec === undefined ? null : settle(kind, theirs, codec, before);
 }
 
-/** Our session description with its lines' ports. The version is the caller's to count. */
+/** Builds our session description from lines that have their ports. The caller increments the version. */
 export function describe(lines: readonly MediaDescription[], host: string, sessionId: number, version: number): SessionDescription {
   return { originUser: '-', sessionId: String(sessionId), sessionVersion: String(version), host, media: lines };
 }

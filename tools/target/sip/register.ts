@@ -1,6 +1,6 @@
-// REGISTER as a registrar answers it (RFC 3261, section 10.3): what the request asks for, checked and applied as a
-// whole, and the list of contacts that are bound now. Credentials were looked at before (arrival.ts); the bindings are
-// registrar.ts's.
+// Handles REGISTER (RFC 3261, section 10.3): validates the requested changes, applies them atomically, and responds
+// with the current contacts. Credentials have already been checked (arrival.ts), and the bindings are kept in
+// registrar.ts.
 
 import { addressHeader, contactsOf as contactsIn, numberHeader } from '../../../node/wire/sip/headers.ts';
 import type { SipHeader, SipRequest } from '../../../node/wire/sip/message.ts';
@@ -11,7 +11,7 @@ import type { ServerTransaction } from './transactions.ts';
 
 const EXPIRES_S_DEFAULT = 3_600;
 
-/** The user that a To or a Request-URI names; null when it names none. */
+/** Returns the user of a To or Request-URI, or null if it has none. */
 export function userOf(uri: string): string | null {
   const parsed = parseUri(uri);
   return parsed?.kind === 'sip' && parsed.user !== null ? unescaped(parsed.user) : null;
@@ -20,7 +20,7 @@ export function userOf(uri: string): string | null {
 export const contactHeaders = (contacts: readonly Contact[]): SipHeader[] =>
   contacts.map(({ uri, expiresS }) => ({ name: 'contact', value: `<${uri}>;expires=${expiresS}` }));
 
-/** The changes that a request asks for, null for "remove all"; or the status that refuses it. */
+/** Returns the requested changes, null for "remove all", or the status with which to reject the request. */
 function changesOf(request: SipRequest): readonly ContactChange[] | null | 400 | 423 {
   const contacts = contactsIn(request);
   const header = numberHeader(request, 'expires') ?? EXPIRES_S_DEFAULT;

@@ -1,6 +1,6 @@
-// Who is registered where (RFC 3261, section 10.3), as plain state: contacts of users with their expiry, bounded. A
-// user is the user part of the address; its domain is not looked at, as a test is the only one. Parsing, credentials
-// and answers are register.ts's part.
+// The registrar's location service (RFC 3261, section 10.3), as plain state: a limited set of contacts per user, each
+// with its expiry. A user is identified by the user part of the address alone, because a test has only one domain.
+// Parsing and responses are in register.ts.
 
 import { begin, end, type Tally } from '../counters.ts';
 
@@ -17,7 +17,7 @@ export interface Registrar {
   readonly bindingsMax: number;
 }
 
-/** What one Contact of a REGISTER asks for. */
+/** The change that one Contact of a REGISTER requests. */
 export interface ContactChange {
   readonly uri: string;
   readonly expiresS: number;
@@ -25,14 +25,14 @@ export interface ContactChange {
 
 export type Contact = ContactChange;
 
-/** Shorter would make a registrar of a million phones busy with nothing else; answered 423. Zero removes. */
+/** Shorter intervals get a 423, because they would overload a registrar with a million phones. Zero removes a binding. */
 export const EXPIRES_S_MIN = 10;
 export const EXPIRES_S_MAX = 86_400;
 const BINDINGS_PER_USER_MAX = 20;
 
 export const createRegistrar = (tally: Tally, bindingsMax: number): Registrar => ({ users: new Map(), tally, bindingsMax });
 
-/** Live contacts of a user, the latest first; what expired is forgotten. */
+/** Returns a user's current contacts, newest first, and removes the expired ones. */
 export function contactsOf(registrar: Registrar, user: string, nowMs: number): Contact[] {
   const bindings = registrar.users.get(user) ?? [];
   const live = bindings.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
@@ -46,14 +46,14 @@ function keep(registrar: Registrar, user: string, bindings: Binding[], before: n
   if (before > bindings.length) end(registrar.tally, before - bindings.length);
 }
 
-/** Forgets all that expired, so that phones that never come back cost nothing. */
+/** Removes all expired bindings, so that phones that never return use no memory. */
 export function sweepRegistrar(registrar: Registrar, nowMs: number): void {
   for (const user of registrar.users.keys()) contactsOf(registrar, user, nowMs);
 }
 
 /**
- * Applies a REGISTER as a whole or not at all (10.3, step 7). `changes` null: remove every contact (`*`).
- * `out-of-order`: an older request of the same Call-ID than one already applied.
+ * Applies a REGISTER atomically (10.3, step 7). Null `changes` removes every contact (`*`). `out-of-order` means that a
+ * later request with the same Call-ID has already been applied.
  */
 export function applyRegister(
   registrar: Registrar,
