@@ -1,10 +1,11 @@
-// Requests that were answered by another page than they asked for. Where it is a login page, nobody was logged in and
-// everything else looks well; and who measures a single address has the figures of the page that it leads to.
+// Builds notes about requests that were redirected to another page. A redirect to a login page means that the endpoints
+// were not logged in, although all metrics look healthy. If a run tests a single URL, its metrics describe the
+// redirect's destination.
 
 import type { Aggregate } from './aggregate.ts';
 import { select } from './aggregate-read.ts';
 
-/** A counter of requests, by their `name`, and by where redirects led `to`. */
+/** Counter of redirected requests, by `name` and destination (`to`). */
 export const REDIRECTED = 'http_reqs_redirected';
 /** All requests, by `name` and `status`. */
 const REQUESTS = 'http_reqs';
@@ -27,7 +28,7 @@ export function redirectRemarks(aggregate: Aggregate, group: string): string[] {
     return found?.kind === 'counter' ? found.sum : 0;
   };
   const names = valuesOf(aggregate, REQUESTS, 'name', { group });
-  // A journey that logs in goes there itself.
+  // A journey that logs in requests the login page on purpose.
   const logsIn = names.some(isLoginPage);
   return names.flatMap((name) => {
     const answered = countOf(REQUESTS, { name }) - countOf(REQUESTS, { name, status: '3xx' });

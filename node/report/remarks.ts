@@ -1,6 +1,6 @@
-// What is worth a word at the end although the run did not fail by it: counters that their endpoint types find worth
-// one when they are a noticeable share of others, checks that did not hold where no threshold judges them, and pages that
-// others than the wanted ones were measured in the place of.
+// Builds the notes that are printed at the end of a run but do not fail it. They cover counters that their endpoint
+// type flags as a significant fraction of another counter, failed checks that no threshold covers, and redirects that
+// caused a different page to be measured.
 
 import type { Aggregate } from './aggregate.ts';
 import { select } from './aggregate-read.ts';
@@ -14,7 +14,7 @@ import { formatCount, formatPercent } from './units.ts';
 
 const SHARE_MIN = 0.01;
 
-/** Of `h323`, these also say what its calls went without, such as their video; the summary has only their sum. */
+/** For `h323`, the kinds also show what calls were missing, such as video. The summary has only their sum. */
 function unexpectedRemarks(aggregate: Aggregate, group: string): string[] {
   const metric = 'h323_unexpected';
   const kinds = valuesOf(aggregate, metric, 'kind', { group })

@@ -1,6 +1,6 @@
-// The table by request: how many, how many failed, how long they took, by the name that people gave them. Which metrics
-// make the rows is said by the endpoint types (request-tally.ts). Bounded, since names may come from a target: the
-// others are one row, whose percentiles come from merged histograms like everybody's.
+// Builds the per-request table: count, failures and latency by request name. The endpoint types define which metrics
+// make up the rows (request-tally.ts). The number of rows is limited because names may come from the target. The
+// remaining requests are combined into one row, whose percentiles also come from merged histograms.
 
 import type { Aggregate } from './aggregate.ts';
 import { createHistogram, type Histogram, merge, UNITS_PER_VALUE, valueAtPercentile } from './histogram.ts';
@@ -9,10 +9,10 @@ import type { TypeMetrics } from './stats-types.ts';
 import type { RequestSummary, RequestsSummary } from './summary-types.ts';
 import { plural } from './units.ts';
 
-/** Of each part of the table, without the row of the others. */
+/** Maximum number of rows in each part of the table, excluding the combined row. */
 export const REQUESTS_MAX = 50;
 
-/** A request of one group, or several of them: `count` and `failed` add up. */
+/** One request of one group, or a combination of several in which `count` and `failed` are summed. */
 interface Found {
   readonly name: string;
   readonly type: string;
@@ -66,7 +66,7 @@ const keyOf = ({ type, name, group }: Found): string => `${type}\u001f${name}\u0
 const inOrder = (left: Found, right: Found): number =>
   right.failed - left.failed || right.count - left.count || (keyOf(left) < keyOf(right) ? -1 : 1);
 
-/** The first of them, and all others as one. */
+/** Keeps the first rows and combines all others into one. */
 function bounded(rows: readonly Found[], group: string | null): Found[] {
   const sorted = [...rows].sort(inOrder);
   const others = sorted.slice(REQUESTS_MAX);
@@ -93,7 +93,7 @@ function summaryOf({ name, type, group, count, judged, failed, latencies }: Foun
   };
 }
 
-/** Null when there was none. */
+/** Returns null if there were no requests. */
 export function requestsOf(aggregate: Aggregate, types: readonly TypeMetrics[], durationMs: number): RequestsSummary | null {
   const requests = new Map<string, Found[]>();
   for (const row of gather(aggregate, types)) {

@@ -1,19 +1,19 @@
-// Which row of the table by request a series belongs to, and what it adds there. Endpoint types say it beside their
-// metrics (`requests` of a MetricDeclaration); here is only arithmetic, shared by the summary and the live board.
+// Maps a series to its row in the per-request table and computes what it adds to that row. Endpoint types define the
+// mapping with their metrics (`requests` in a MetricDeclaration). The summary and the live dashboard share this code.
 
 import { createHistogram, type Histogram, merge } from './histogram.ts';
 import type { RequestRows, Tags, TypeMetrics } from './stats-types.ts';
 
-/** What one metric means to one kind of rows. */
+/** The role of one metric in one kind of row. */
 export interface RequestRule {
   readonly type: string;
   readonly rows: RequestRows;
   readonly part: 'latency' | 'count' | 'failed' | 'passed';
-  /** Failures are a counter: what was counted and did not fail went well. */
+  /** Failures are a counter, so every counted request that did not fail succeeded. */
   readonly isEachJudged: boolean;
 }
 
-/** By metric. One may count for several kinds of rows. */
+/** Rules by metric name. One metric may contribute to several kinds of rows. */
 export type RequestRules = ReadonlyMap<string, readonly RequestRule[]>;
 
 export function requestRules(types: readonly TypeMetrics[]): RequestRules {
@@ -24,7 +24,8 @@ export function requestRules(types: readonly TypeMetrics[]): RequestRules {
   for (const { type, metrics } of types) {
     const latencies = new Map(metrics.flatMap(({ name, requests }) => (requests === undefined ? [] : [[name, requests] as const])));
     for (const [metric, rows] of latencies) {
-      // Groups and types may share a metric, as `viewer` has those of `hls`: its requests are counted once, as the first one's.
+      // Groups and types may share a metric (`viewer` has the metrics of `hls`). Its requests are counted once, for the
+      // first type.
       if (rules.get(metric)?.some(({ part }) => part === 'latency')) continue;
       const isEachJudged = metrics.some(({ name, kind }) => name === rows.failed && kind === 'counter');
       const all = { type, rows, isEachJudged };
@@ -37,7 +38,7 @@ export function requestRules(types: readonly TypeMetrics[]): RequestRules {
   return rules;
 }
 
-/** Name of the row that a series with these tags belongs to; null = to none. */
+/** Returns the name of the row for a series with these tags, or null if the series belongs to no row. */
 export function requestName({ rows, part }: RequestRule, tags: Tags): string | null {
   const { by, name = 'other', where = {} } = rows;
   if (part !== 'latency' && Object.keys(where).some((tag) => tags[tag] !== where[tag])) return null;
@@ -46,7 +47,7 @@ export function requestName({ rows, part }: RequestRule, tags: Tags): string | n
 
 export interface RequestSums {
   counted: number;
-  /** Of how many it is known whether they failed. */
+  /** Number of requests whose outcome is known. */
   judged: number;
   failed: number;
 }
@@ -57,7 +58,7 @@ export interface RequestTally extends RequestSums {
 
 export const createTally = (): RequestTally => ({ latency: createHistogram(), counted: 0, judged: 0, failed: 0 });
 
-/** A series that is no latency. */
+/** A series that is not a latency. */
 export type SumSeries =
   | { readonly kind: 'counter'; readonly sum: number }
   | { readonly kind: 'rate'; readonly pass: number; readonly total: number };

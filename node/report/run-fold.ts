@@ -1,6 +1,7 @@
-// All that a report takes from the windows of a run: the aggregate, and what is gathered beside it. `report` makes it
-// from stored windows, the coordinator of a large run as they come. But for the aggregate's rules it is plain data, so
-// that it can be kept as a checkpoint: no functions, no classes, and no Uint8Array that is ever changed in place.
+// Holds everything that a report derives from the windows of a run: the aggregate and the data collected alongside it.
+// `report` builds it from stored windows, and the coordinator of a large run builds it as windows arrive. Except for
+// the aggregate's rules it is plain data, so that it can be saved as a checkpoint: it has no functions, no classes, and
+// no Uint8Array that is modified in place.
 
 import { type Aggregate, hasWon } from './aggregate.ts';
 import { addDetails, createDetails, type Details } from './analysis/details.ts';
@@ -11,7 +12,7 @@ import type { Window } from './stats-types.ts';
 
 export type OnWindow = (node: string, window: Window) => void;
 
-/** Is told each window that counts, once, in no promised order, without the groups whose claim lost. */
+/** Receives each counted window once, in no guaranteed order, without the groups whose claim lost. */
 export interface Watcher<State = unknown> {
   readonly name: string;
   watch(state?: State): { readonly state: State; readonly onWindow: OnWindow };
@@ -22,12 +23,12 @@ export interface RunFold {
   readonly premises: Premises;
   readonly flaws: Flaws;
   readonly details: Details;
-  /** The watchers' states, by their names. */
+  /** The state of each watcher, by name. */
   watched: ReadonlyMap<string, unknown>;
-  /** When there was load, by the windows (swarm time); null = never. */
+  /** The time span with load according to the windows (swarm time), or null if there was no load. */
   loaded: Span | null;
   windows: number;
-  /** Of these, how many came with a checkpoint. */
+  /** How many of the windows were restored from a checkpoint. */
   readonly windowsResumed: number;
 }
 
@@ -51,7 +52,10 @@ export function keptOf(fold: RunFold): KeptFold {
   return { ...fold, aggregate };
 }
 
-/** Each goes on from its state in the fold, if it has one. Other states are dropped: they would fall behind. */
+/**
+ * Each watcher resumes from its saved state, if there is one. The states of other watchers are dropped, because they
+ * would become stale.
+ */
 export function startWatchers(fold: RunFold, watchers: readonly Watcher[]): OnWindow {
   const started = watchers.map((watcher) => ({ name: watcher.name, ...watcher.watch(fold.watched.get(watcher.name)) }));
   fold.watched = new Map(started.map(({ name, state }) => [name, state]));
@@ -73,7 +77,10 @@ export function withoutLosers(aggregate: Aggregate, node: string, window: Window
   return { ...window, series, errors: window.errors.filter(counts), load: window.load.filter(counts) };
 }
 
-/** Of the window that the aggregate has just absorbed. Gives what watchers are to see of it. */
+/**
+ * Collects the additional data from the window that was just added to the aggregate. Returns the part of the window
+ * that watchers receive.
+ */
 export function gather(fold: RunFold, node: string, window: Window, possible: Span): Window {
   const { aggregate, flaws, premises } = fold;
   const { startMs, durationMs } = window;

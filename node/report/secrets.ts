@@ -1,12 +1,12 @@
-// Takes secrets out of what leaves a run folder: pages, baselines, trends. Requests are named by their addresses, and errors
-// quote them. A secret is known by its name, a parameter's or a variable's. Without it, a request is also the same one in two
-// runs that had different keys.
+// Redacts secrets from data that leaves a run folder: pages, baselines and trends. Request names contain URLs, and
+// errors quote them. A secret is recognized by the name of its parameter or variable. Redaction also lets a request
+// match across two runs that used different keys.
 
 import type { ComparedRun } from './compare-runs.ts';
 import type { Summary } from './summary-types.ts';
 
 const SECRET_NAME = /token|key(?!word)|secret|pass|pwd|pin(?!g)|auth(?!or(?!i[sz]))|(?<!de|as)sig|jwt|session|credential/i;
-/** Shorter values are parts of ordinary addresses too. */
+/** Shorter values also occur in ordinary URLs. */
 const SECRET_LENGTH_MIN = 6;
 
 export const isSecretName = (name: string): boolean => SECRET_NAME.test(name);
@@ -106,7 +106,10 @@ export function maskCredentials(text: string, secrets: readonly string[], mask =
   return replaceSecretFields(masked.replace(TOKEN, `$1${mask}`), () => mask);
 }
 
-/** For the texts of one run. Requests that only a hidden value told apart are numbered, or one would stand for all. */
+/**
+ * Returns a function that redacts the strings of one run. Requests that differ only in a redacted value are numbered,
+ * so that they stay distinct.
+ */
 export function hiderOf({ requests }: Summary, secrets: readonly string[]): (text: string) => string {
   const values = longestFirst(secrets);
   const hide = (text: string): string =>
@@ -118,14 +121,14 @@ export function hiderOf({ requests }: Summary, secrets: readonly string[]): (tex
   const numbers = new Map(alike.flatMap((same) => same.sort().map((name, index) => [name, index + 1] as const)));
   const names = longestFirst(numbers.keys());
   return (text) => {
-    // A single word is a kind, a state or a metric, even where a password is the same word.
+    // A single word is a kind, a state or a metric name, even if a password happens to be the same word.
     if (!/[\s/?]/.test(text)) return text;
     const name = names.find((each) => text.includes(each));
     return hide(name === undefined ? text : text.replace(name, () => `${name} #${numbers.get(name)}`));
   };
 }
 
-/** A copy of plain data, with every text put through `hide`. */
+/** Returns a deep copy of plain data with `redact` applied to every string. */
 export const hiddenIn = <T>(data: T, hide: (text: string) => string): T =>
   JSON.parse(JSON.stringify(data, (_key, value: unknown) => (typeof value === 'string' ? hide(value) : value))) as T;
 

@@ -1,24 +1,24 @@
-// Series as keys: a metric name with its tags, in one canonical text, and the merging of two spans of the same series.
-// Tag order never matters.
+// Builds the canonical key of a series from its metric name and tags, and merges two time spans of the same series. Tag
+// order never matters.
 
 import { unreachable } from '../base/assert.ts';
 import { createHistogram, encode, extremesOf, mergeEncoded } from './histogram.ts';
 import type { SeriesData, Tags } from './stats-types.ts';
 
-/** Where samples go once a worker or the aggregate holds as many series as it may. */
+/** The tags that samples get once a worker or the aggregate has reached its series limit. */
 export const OVERFLOW_TAGS: Tags = { overflow: 'true' };
 
-/** Canonical: names sorted; separators that no metric or tag name has (U+001F, U+001E). */
+/** Sorts the tag names, and uses separators that cannot occur in a metric or tag name (U+001F, U+001E). */
 export function seriesKey(metric: string, tags: Tags): string {
   let key = metric;
   for (const name of Object.keys(tags).sort()) key += `\u001f${name}\u001e${tags[name]}`;
   return key;
 }
 
-/** Beyond so many, remembering begins anew. */
+/** The cache is cleared when it reaches this size. */
 const KEYS_MAX = 20_000;
 
-/** `make`, giving the very same string again: a new one is copied and hashed before a map can look it up. */
+/** Memoizes `make` so that it returns the same string instance. A new string must be flattened and hashed before a map can look it up. */
 export function rememberedKeys<First>(make: (first: First, second: string) => string): typeof make {
   const known = new Map<First, Map<string, string>>();
   let count = 0;
@@ -41,7 +41,7 @@ export function seriesLabel(metric: string, tags: Tags): string {
   return parts.length === 0 ? metric : `${metric}{${parts.join(',')}}`;
 }
 
-/** Whether a series with `tags` belongs to a selection: every wanted tag is there with that value. */
+/** Whether a series with `tags` matches a selector: every wanted tag is present with the wanted value. */
 export function matchesTags(tags: Tags, wanted: Tags): boolean {
   for (const name of Object.keys(wanted)) if (tags[name] !== wanted[name] && !isStatusClass(name, tags[name], wanted[name])) return false;
   return true;
@@ -52,8 +52,8 @@ const isStatusClass = (name: string, value = '', wanted = ''): boolean =>
   name === 'status' && /^[1-5]xx$/i.test(wanted) && value.length === 3 && value[0] === wanted[0];
 
 /**
- * Two spans of one series as one. `left` is the earlier span where that matters (a gauge's last value). Kinds must be
- * equal; null when they are not.
+ * Merges two time spans of one series. `left` is the earlier span, which matters for a gauge's last value. Returns null
+ * if the kinds differ.
  */
 export function mergeData(left: SeriesData, right: SeriesData): SeriesData | null {
   switch (left.kind) {

@@ -1,16 +1,17 @@
-// What workers tell of calls, sessions and meetings, the same for every endpoint type, so that a fault's impact can be
-// counted. Any run may get a fault by hand, so they always do. These rows travel among a window's series and are no
-// metrics: the aggregate keeps them by the second only, and outputs pass them over.
+// Defines the rows in which workers report calls, sessions and meetings, in the same form for every endpoint type, so
+// that the impact of a fault can be counted. Workers always report them, because an operator can inject a fault into
+// any run. The rows travel among a window's series but are not metrics: the aggregate keeps them only per second, and
+// outputs skip them.
 
 import type { Series, Tags } from './stats-types.ts';
 
 const PREFIX = 'session:';
 
 export const SESSION_ROW = {
-  /** Gauges: who is in, and who has dropped and tries to come back. */
+  /** Gauges: sessions that are connected, and sessions that have dropped and are reconnecting. */
   up: `${PREFIX}up`,
   out: `${PREFIX}out`,
-  /** Counters. Who comes back after a drop has not `begun`. */
+  /** Counters. A reconnect after a drop does not count as `begun`. */
   begun: `${PREFIX}begun`,
   dropped: `${PREFIX}dropped`,
   refused: `${PREFIX}refused`,
@@ -21,7 +22,10 @@ export const SESSION_ROW = {
 
 export const isSessionRow = ({ metric }: Series): boolean => metric.startsWith(PREFIX);
 
-/** A bit for each meeting: somebody was in it, somebody in it had an error, and an interval of poor media ended. */
+/**
+ * Bit sets with one bit per meeting: it had a participant (`held`), a participant had an error (`hit`), and an interval
+ * of poor media ended (`poor`).
+ */
 export interface MeetingBits {
   readonly held: bigint;
   readonly hit: bigint;
@@ -29,13 +33,13 @@ export interface MeetingBits {
 }
 
 /**
- * Sound: the MOS at which "many users are dissatisfied" (ITU-T G.107, Annex B). Video: a score that small or slow
- * pictures stay above as long as they flow.
+ * Audio: the MOS at which "many users are dissatisfied" (ITU-T G.107, Annex B). Video: a score that low-resolution or
+ * low-frame-rate video stays above as long as it flows.
  */
 export const POOR_BELOW = { audio: 3.6, video: 2.5 } as const;
 export type ScoredMedia = keyof typeof POOR_BELOW;
 
-/** Of one stream and interval. */
+/** The score of one stream in one interval. */
 export interface MeetingScore {
   readonly meeting: number;
   readonly media: ScoredMedia;
@@ -45,12 +49,12 @@ export interface MeetingScore {
 export const joinMeetings = (left: MeetingBits | undefined, right: MeetingBits): MeetingBits =>
   left === undefined ? right : { held: left.held | right.held, hit: left.hit | right.hit, poor: left.poor | right.poor };
 
-/** Meetings of a row: as hexadecimal digits they must fit a tag. */
+/** Meetings per row. Their bits must fit into a tag as hexadecimal digits. */
 const BLOCK = 1024;
 const HEX_BLOCK = /^[0-9a-f]{1,256}$/;
-/** Later meetings are not followed: a point of the timeline takes 12 kB with so many. */
+/** Further meetings are not tracked. At this limit, one timeline point takes 12 kB. */
 const BLOCKS_MAX = 32;
-/** Of a row. They must fit a tag; further poor meetings have their bit alone. */
+/** Scores per row, limited so that they fit into a tag. Further poor meetings only have their bit set. */
 const SCORES_MAX = 16;
 
 function blocksOf(meetings: Iterable<number>): Map<number, bigint> {
@@ -62,7 +66,7 @@ function blocksOf(meetings: Iterable<number>): Map<number, bigint> {
   return blocks;
 }
 
-/** Nothing where all is well. */
+/** Returns no tags if no meeting has poor media. */
 function poorTags(block: number, all: readonly MeetingScore[]): Tags {
   const scores = all.filter(({ meeting }) => Math.floor(meeting / BLOCK) === block);
   const bits = blocksOf(scores.map(({ meeting }) => meeting)).get(block);
@@ -74,7 +78,7 @@ function poorTags(block: number, all: readonly MeetingScore[]): Tags {
   };
 }
 
-/** `hit` and `poor` are among `held`. */
+/** `hit` and `poor` are subsets of `held`. */
 export function meetingRows(group: string, held: Iterable<number>, hit: Iterable<number>, poor: readonly MeetingScore[] = []): Series[] {
   const hits = blocksOf(hit);
   return [...blocksOf(held)].map(([block, bits]) => ({
@@ -84,7 +88,7 @@ export function meetingRows(group: string, held: Iterable<number>, hit: Iterable
   }));
 }
 
-/** What cannot be read names no meeting. */
+/** A malformed tag yields no meetings. */
 export function meetingsOfRow({ tags }: Series): MeetingBits {
   const block = Number(tags.block);
   const isBlock = Number.isInteger(block) && block >= 0 && block < BLOCKS_MAX;
@@ -98,11 +102,11 @@ export function scoresOfRow({ tags: { scores = '' } }: Series): MeetingScore[] {
     .filter(({ meeting }) => meeting < BLOCK * BLOCKS_MAX);
 }
 
-/** A row of meetings without errors or poor media. No analysis asks which node it came from. */
+/** Whether this is a row of meetings without errors or poor media. No analysis needs to know which node such a row came from. */
 export const isQuietMeetingRow = ({ metric, tags }: Series): boolean =>
   metric === SESSION_ROW.meetings && tags.hit === '0' && tags.poor === undefined && HEX_BLOCK.test(tags.held ?? '');
 
-/** One row for each group and block, with the meetings of all `rows`, which must be quiet. */
+/** Merges `rows`, which must all be quiet, into one row per group and block. */
 export function joinQuietMeetingRows(rows: readonly Series[]): Series[] {
   return [...Map.groupBy(rows, ({ tags }) => `${tags.block} ${tags.group}`).values()].map((same) => {
     const held = same.reduce((bits, { tags }) => bits | BigInt(`0x${tags.held}`), 0n);

@@ -1,74 +1,78 @@
-// Statistics as data: what endpoints record, what a worker hands to its node each second, and what a window carries to
-// the coordinator. stats.ts folds, encodes and merges them. Latencies are milliseconds as floats at the API and are
-// counted from when a thing was DUE (P8).
+// Data types for statistics: what endpoints record, what a worker sends to its node each second, and what a window
+// carries to the coordinator. stats.ts aggregates, encodes and merges them. Latencies are floating-point milliseconds,
+// measured from the scheduled start time to avoid coordinated omission.
 
 import type { ErrorFields } from '../base/error-fields.ts';
 
 /**
- * trend = histogram; counter = sum; rate = share of true among all; gauge = last/min/max of a level (summed over nodes,
- * never averaged).
+ * A trend is a histogram, a counter is a sum, and a rate is the fraction of true samples. A gauge is the last, minimum
+ * and maximum value of a level. Gauges are summed across nodes, never averaged.
  */
 export type MetricKind = 'trend' | 'counter' | 'rate' | 'gauge';
 export type MetricUnit = 'ms' | 'bytes' | 'count' | 'percent' | 'bps' | 'mos' | 'usd';
 
 export interface MetricDeclaration {
-  /** k6-like snake case, e.g. http_req_duration. */
+  /** Snake case as in k6, e.g. http_req_duration. */
   readonly name: string;
   readonly kind: MetricKind;
   readonly unit: MetricUnit;
   readonly help: string;
-  /** Tags this metric may carry beside `group`. */
+  /** Tags that this metric may carry in addition to `group`. */
   readonly tags?: readonly string[];
-  /** Of a gauge that should be 0: what live boards say after the group and its number. */
+  /** For a gauge that should be 0: the text that live dashboards show after the group and the value. */
   readonly alarm?: string;
-  /** Of a counter: what the verdict notes, after the share of another counter that this one makes, when it is noticeable. */
+  /**
+   * For a counter: a note that the verdict adds when this counter is a significant fraction of the counter `of`. The
+   * text follows the percentage.
+   */
   readonly remark?: { readonly of: string; readonly text: string };
-  /** Of a trend in ms: one node stamped its beginning, another its end, so that it is as exact as swarm time. */
+  /** For a trend in ms: the start and the end are timestamped on different nodes, so the value is only as accurate as swarm time. */
   readonly isBetweenNodes?: true;
   /**
    * For the unit percent, how to read a bare threshold limit (percent-limit.ts). 'factor': healthy values lie around 1.
    * 'unknown': an external program chooses the scale.
    */
   readonly percentScale?: 'factor' | 'unknown';
-  /** Of a trend in ms: it makes rows of the table by request. */
+  /** For a trend in ms: defines the rows that it contributes to the per-request table. */
   readonly requests?: RequestRows;
 }
 
 /**
- * Where the rows of one trend get their names, and which other metrics of the type count the same requests. There were
- * as many as the one that saw most says: a latency knows only what was answered.
+ * Defines how the rows of one trend are named, and which other metrics of the endpoint type count the same requests.
+ * The request count is the highest count among these metrics, because a latency covers only requests that got a
+ * response.
  */
 export interface RequestRows {
-  /** The tag whose values name the rows; left out: there is one row. */
+  /** The tag whose values name the rows. Without it, there is a single row. */
   readonly by?: string;
-  /** Name of the one row, and of samples without the tag. */
+  /** Name of the single row, and of the row for samples without the tag. */
   readonly name?: string;
   /** A counter of all requests. */
   readonly count?: string;
-  /** Failures: a counter, or a rate of those that failed. */
+  /** A counter of failures, or a rate whose true samples are failures. */
   readonly failed?: string;
-  /** A rate of those that went well. */
+  /** A rate whose true samples are successes. */
   readonly passed?: string;
-  /** Of these three, only series with these tags belong here. */
+  /** Restricts `count`, `failed` and `passed` to the series with these tags. */
   readonly where?: Tags;
 }
 
 /**
- * Low-cardinality labels. `group` is always set by the worker. Distinct series are bounded per worker (overflow goes to
- * {overflow:true} and is counted).
+ * Low-cardinality labels. The worker always sets `group`. The number of distinct series per worker is limited; the
+ * overflow goes to {overflow:true} and is counted.
  */
 export type Tags = Readonly<Record<string, string>>;
 
-/** What an endpoint calls. Cheap: resolve a series once, record often. */
+/** The interface through which endpoints record metrics. Resolve a series once and reuse it, so that recording stays cheap. */
 export interface Recorder {
   trend(metric: string, tags?: Tags): { record(value: number): void };
   counter(metric: string, tags?: Tags): { add(n: number): void };
-  /** `count` samples at once; 1 when left out. */
+  /** Adds `count` samples (default 1). */
   rate(metric: string, tags?: Tags): { add(pass: boolean, count?: number): void };
   gauge(metric: string, tags?: Tags): { set(value: number): void; add(delta: number): void };
 }
 
-/** Merged or mergeable state of one series over some span. */
+/** Mergeable state of one series over a time span. */
 export type SeriesData =
   | {
       readonly kind: 'trend';
@@ -89,8 +93,8 @@ export interface Series {
 }
 
 /**
- * Errors with cause, bounded in distinct keys: "http_req timeout group=viewers" -> 17. Target faults and generator
- * faults are told apart.
+ * Number of errors with one cause, e.g. "http_req timeout group=viewers" -> 17. The number of distinct keys is limited.
+ * Target errors and generator errors are counted separately.
  */
 export interface ErrorCount {
   readonly side: 'target' | 'generator';
@@ -103,36 +107,36 @@ export interface ErrorCount {
   readonly count: number;
   /** One sample message, at most 200 characters. */
   readonly example: string;
-  /** Of the same sample. Missing in generator errors and in the data of earlier releases. */
+  /** Structured fields of the same sample. Absent in generator errors and in data from earlier releases. */
   readonly fields?: ErrorFields;
 }
 
-/** P8: the ruler measures itself. */
+/** The load generator's measurements of its own health. */
 export interface GeneratorHealth {
-  /** Share of one core used by node + workers in this second, e.g. 1.4. */
+  /** CPU cores used by the node and its workers in this second, e.g. 1.4. */
   readonly cpuCores: number;
   readonly memoryMb: number;
-  /** Highest event-loop delay of node process and of any worker, ms. */
+  /** Highest event loop delay of the node process or any worker, in ms. */
   readonly loopDelayMsMax: number;
-  /** p99 of (started - due) over everything started in this second, ms. */
+  /** p99 of the delay between scheduled and actual start, over all operations started in this second, in ms. */
   readonly latenessMsP99: number;
   readonly socketDrops: number;
-  /** Reasons why this window's measurements are not to be trusted; empty = clean. */
+  /** Reasons why this window's measurements are unreliable. Empty if there are none. */
   readonly tainted: readonly string[];
 }
 
-/** One second of one node: numbered from 1 without gaps, idempotent by (node, number). */
+/** One second of measurements from one node. Windows are numbered from 1 without gaps and deduplicated by (node, number). */
 export interface Window {
   readonly number: number;
-  /** Swarm time of its start (ms); equals node time while no coordinator is known. */
+  /** Start in swarm time (ms). Equals node time while no coordinator is known. */
   readonly startMs: number;
   readonly durationMs: number;
   readonly series: readonly Series[];
   readonly errors: readonly ErrorCount[];
   readonly health: GeneratorHealth;
   /**
-   * Per group: endpoints owned (planned by owned shards at this time), active now, started and stopped in this second;
-   * with the claim ids they ran under.
+   * Per group: the endpoints planned for the node's shards (`owned`), currently active, and started or stopped in this
+   * second, with the IDs of the claims they ran under.
    */
   readonly load: readonly GroupLoad[];
 }
@@ -144,11 +148,11 @@ export interface GroupLoad {
   readonly started: number;
   readonly finished: number;
   readonly failed: number;
-  /** shard.epoch of the claims that produced this load: the verdict counts only winners'. */
+  /** The claims (shard.epoch) that produced this load. The verdict counts only load from winning claims. */
   readonly claims: readonly string[];
 }
 
-/** Metrics of one endpoint type, in the order it declares them; the first trend is its main latency. */
+/** Metrics of one endpoint type, in declaration order. The first trend is its primary latency. */
 export interface TypeMetrics {
   readonly type: string;
   readonly metrics: readonly MetricDeclaration[];

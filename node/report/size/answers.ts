@@ -1,6 +1,6 @@
-// What follows from the steps of a search: what the target carries, what a wanted load asks of it, and how much
-// processor time the generator needs. Capacity is always what was measured; the law only speaks near the steps, and
-// only when it describes them.
+// Derives the results of a capacity search from its steps: the load that the target sustains, the capacity needed for a
+// desired load, and the CPU that the generator needs. Capacity is always a measured value. The USL model is used only
+// near the tested loads, and only if it fits them.
 
 import type { ExitName } from '../../base/errors.ts';
 import { mean, sum } from '../numbers.ts';
@@ -9,14 +9,17 @@ import { isOpen } from './trial.ts';
 import type { Sizing, Step } from './types.ts';
 import { fitUsl } from './usl.ts';
 
-/** Beyond it the target is not of the law's kind: a rate limit or a pool makes a corner, and the law has none. */
+/**
+ * Above this deviation the USL does not describe the target. A rate limit or a pool produces a sharp knee, which the
+ * model cannot represent.
+ */
 export const MISFIT_MAX = 0.05;
-/** Times the highest load that was measured. */
+/** A multiple of the highest measured load. */
 const EXTRAPOLATION_MAX = 2;
 
 export const isOfTarget = ({ outcome }: Step): boolean => outcome === 'held' || outcome === 'broke';
 
-/** Of a step that held: for long, and on enough samples. */
+/** Whether a step that held is confirmed: it held for the full time and has enough samples. */
 export const isShown = ({ isConfirmation, thresholds }: Step): boolean => isConfirmation && !thresholds.some(isOpen);
 
 export function answersOf(steps: readonly Step[], wanted: number | undefined): Pick<Sizing, 'carries' | 'limit' | 'fit' | 'need'> {
@@ -27,9 +30,9 @@ export function answersOf(steps: readonly Step[], wanted: number | undefined): P
   if (wanted === undefined || carries === null) return { carries, limit, fit, need: null };
   const highest = Math.max(...measured.map(({ load }) => load));
   const broke = bracketOf(measured).limit;
-  // Steps that end just past a corner fit a curve that goes on rising, where the target does not.
+  // Steps that end just past a knee fit a curve that keeps rising, although the target's throughput does not.
   const reach = broke !== null && fit?.peakLoad === null ? highest : EXTRAPOLATION_MAX * highest;
-  // The law never comes to nothing, so such a step is in neither the fit nor its misfit.
+  // The model never reaches zero throughput, so such a step is in neither the fit nor its deviation.
   const hasCollapsed = measured.some(({ outcome, throughputPerS }) => outcome === 'broke' && throughputPerS === 0);
   const isLawful = fitted !== null && !hasCollapsed && fitted.fit.misfit <= MISFIT_MAX && wanted >= 1 && wanted <= reach;
   const need = {
@@ -41,7 +44,7 @@ export function answersOf(steps: readonly Step[], wanted: number | undefined): P
   return { carries, limit, fit, need };
 }
 
-/** Busy cores at a load, by the line through the steps that held; null when none did. */
+/** Estimates the CPU cores used at a load by linear regression over the steps that held. Returns null if no step held. */
 export function generatorCores(steps: readonly Step[], wanted: number): number | null {
   const { carries } = bracketOf(steps);
   if (carries === null) return null;
@@ -49,7 +52,8 @@ export function generatorCores(steps: readonly Step[], wanted: number): number |
   const middle = mean(held.map(({ load }) => load));
   const slope = sum(held.map(({ load, cpuCores }) => (load - middle) * cpuCores)) / sum(held.map(({ load }) => (load - middle) ** 2));
   const idle = mean(held.map(({ cpuCores }) => cpuCores)) - slope * middle;
-  // Where the load's part is lost in what idle nodes use, all is charged to the load: too many cores, rather than too few.
+  // If the load's CPU usage is small compared to idle usage, attribute all usage to the load. Too many cores are better
+  // than too few.
   return idle >= 0 && slope * carries.load > idle ? idle + slope * wanted : (carries.cpuCores * wanted) / carries.load;
 }
 

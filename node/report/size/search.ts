@@ -1,7 +1,8 @@
-// The search for the highest load at which the thresholds hold, as a machine: a second goes in, at most one new load
-// comes out. The load doubles until a step does not hold (trial.ts), then the gap is halved, and the answer is tried once
-// more, for longer. After an overload the load rests below what has held until the thresholds hold again, so that no step
-// is blamed for the backlog of another. It assumes that what breaks at one load breaks at every higher one.
+// State machine that searches for the highest load at which the thresholds hold: each input second produces at most one
+// load change. The load doubles until a step fails (trial.ts), then the gap is bisected, and the result is confirmed
+// with a longer step. After an overload, the load stays below the last good load until the thresholds hold again, so
+// that no step fails because of another step's backlog. The search assumes that a target that fails at one load fails
+// at every higher load.
 
 import { driftOf } from './settling.ts';
 import { absentOf, beginTrial, isSilent, maybeConclude, type Trial, take } from './trial.ts';
@@ -11,12 +12,12 @@ export interface Search {
   readonly rules: SearchRules;
   readonly steps: Step[];
   trial: Trial;
-  /** The load that follows; null unless this one is a rest. */
+  /** The load to test after the recovery phase, or null outside a recovery phase. */
   afterRest: number | null;
   ending: Ending | null;
 }
 
-/** What fails at an eighth of the first load does not fail of load. */
+/** A failure at one eighth of the initial load is not caused by load. */
 const STEPS_DOWN_MAX = 3;
 
 export function createSearch(rules: SearchRules, change: Change): Search {
@@ -24,10 +25,10 @@ export function createSearch(rules: SearchRules, change: Change): Search {
   return { rules, steps: [], trial, afterRest: null, ending: null };
 }
 
-/** The last step of each load. */
+/** Returns the last step at each load. */
 export const standingOf = (steps: readonly Step[]): Step[] => [...new Map(steps.map((step) => [step.load, step])).values()];
 
-/** Steps that held, of loads that later did not. */
+/** Returns the steps that held at a load that later failed. */
 export const refutedOf = (steps: readonly Step[]): Step[] =>
   steps.filter(({ load, outcome }) => outcome === 'held' && steps.some((other) => other.load === load && other.outcome !== 'held'));
 
@@ -51,7 +52,7 @@ function untriedLoad({ steps, rules: { from, upTo, isWhole, precision } }: Searc
   return limit.load - low > precision * low && middle > low && middle < limit.load ? middle : null;
 }
 
-/** A load broke after a stretch that was sound. From then on, nothing is built on a short step. */
+/** Whether a load failed after passing an interval. From then on, every step must be confirmed. */
 const wasMisled = ({ steps, rules }: Search): boolean =>
   steps.some(({ outcome, isConfirmation, fromS, untilS }) => outcome === 'broke' && (isConfirmation || untilS - fromS > rules.holdS));
 
@@ -77,10 +78,10 @@ function moveTo(search: Search, load: number, afterRest: number | null, ports: S
   });
 }
 
-/** Null: straight on to the next load. */
+/** Returns the load for the recovery phase, or null to go directly to the next load. */
 function restingLoad({ rules, steps, trial }: Search, { outcome, load, thresholds }: Step, next: number): number | null {
   const { carries } = bracketOf(steps);
-  // Users who join once and stay say something only as they come, so a good part of them has to.
+  // Users that join once and stay produce samples only when they join, so a large part of them must join again.
   const needsNewcomers = rules.isWhole && next < 2 * load && (thresholds.some(({ isRare }) => isRare) || absentOf(trial) > 0);
   if (carries === null) return needsNewcomers ? 0 : null;
   return outcome !== 'held' || needsNewcomers ? roundLoad(carries.load / 2, rules.isWhole) : null;
@@ -90,13 +91,13 @@ function rest(search: Search, next: number, untilS: number, ports: SearchPorts):
   const { trial, rules } = search;
   const isWell = !isSilent(trial) && ports.judge(untilS - rules.holdS, untilS).every(({ state }) => state !== 'fail');
   const isLast = untilS - trial.change.fullS >= rules.patienceS;
-  // Nobody replaces a user whom the overload threw out: all leave, and come anew.
+  // Users that the overload disconnected are not replaced, so all users leave and join again.
   if (trial.load > 0 && absentOf(trial) > 0) moveTo(search, 0, next, ports);
   else if (trial.load === 0 || (isWell && (isLast || driftOf(trial.stretch) === null))) moveTo(search, next, null, ports);
   else if (isLast) search.ending = trial.stretch.some(({ tainted }) => tainted.length > 0) ? 'swarm-failed' : 'not-recovered';
 }
 
-/** Takes the second `atS` from T0; answers the step that it completes. */
+/** Processes the second `atS` after T0. Returns the step that it completes, if any. */
 export function advance(search: Search, atS: number, second: Second, ports: SearchPorts): Step | null {
   if (search.ending !== null || !take(search.trial, atS, second)) return null;
   if (search.afterRest !== null) {

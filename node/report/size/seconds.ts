@@ -1,5 +1,6 @@
-// The windows of one step of a search, read as seconds of the whole swarm and judged by the code that judges a run.
-// Windows of different nodes need not begin together: each counts for a second by the part of it that lies there.
+// Converts the windows of one capacity search step into per-second values for the whole swarm, and evaluates thresholds
+// on them with the same code as a run. Windows of different nodes need not be aligned, so each contributes to a second
+// in proportion to its overlap.
 
 import type { NodeId } from '../../core/messages.ts';
 import { type Aggregate, absorb, createAggregate } from '../aggregate.ts';
@@ -19,11 +20,11 @@ export interface NodeWindow {
   readonly window: Window;
 }
 
-/** Of one node's second. */
+/** Fraction of one node's second that may be missing. */
 const MISSING_SHARE_MAX = 0.25;
 const OF_THE_PLAN = new Set([METRIC.active, METRIC.planned, METRIC.cost, METRIC.costPerHour, ...FAULT_METRICS.map(({ name }) => name)]);
 
-/** Not those on faults, cost or the size of the load, nor a least amount: it fails for too little load. */
+/** Excludes thresholds on faults, cost or the size of the load. Also excludes minimum counts, which fail when the load is too low. */
 export function isAboutCapacity({ metric, aggregation, operator, limit }: Threshold, metrics: readonly MetricDeclaration[]): boolean {
   const isAmount = aggregation.name === 'count' || metricsNamed(metric, metrics)[0]?.kind === 'counter';
   return !OF_THE_PLAN.has(metric) && (!isAmount || holds(operator, 0, limit));
@@ -50,11 +51,11 @@ function requestsIn({ series }: Window, rules: RequestRules): { good: number; an
 
 export interface Reading {
   readonly rules: RequestRules;
-  /** Those without a rate: an arrival may leave when it is done. */
+  /** Groups without an arrival rate. In the other groups, an endpoint is expected to leave when it finishes. */
   readonly userGroups: ReadonlySet<string>;
 }
 
-/** The second from `fromMs` of swarm time on, of the nodes that carry load. */
+/** Aggregates the second that starts at `fromMs` (swarm time) over the nodes that generate load. */
 export function secondOf(windows: readonly NodeWindow[], nodes: ReadonlySet<NodeId>, fromMs: number, reading: Reading): Second {
   const { rules, userGroups } = reading;
   const parts = windows.flatMap(({ node, window }) => {
@@ -87,7 +88,7 @@ export interface Criteria {
   readonly metrics: readonly MetricDeclaration[];
 }
 
-/** Shares that learn of a good call only when it ends, and what counts the same calls as they begin. */
+/** Maps each rate that records a successful call only at its end to the metric that counts the same calls at their start. */
 const BEGUN_IN = new Map([
   ['call_failed', 'calls'],
   ['sip_call_failed', 'sip_calls'],
@@ -95,7 +96,7 @@ const BEGUN_IN = new Map([
   ['webrtc_dropped', 'webrtc_join_failed'],
 ]);
 
-/** A share with its number of samples, among which a call that has begun and not failed is a good one. */
+/** Adds the sample count to the result for a rate. A call that has started and not failed counts as successful. */
 function withSamples(result: Judged, { metric, tags, operator }: Threshold, aggregate: Aggregate, { metrics }: Criteria): Judged {
   if (metricsNamed(metric, metrics)[0]?.kind !== 'rate') return result;
   const countsOf = (name: string): { pass: number; total: number } => {
@@ -108,7 +109,7 @@ function withSamples(result: Judged, { metric, tags, operator }: Threshold, aggr
   return { ...result, samples, observed: pass / samples, state: holds(operator, pass / samples, result.limit) ? 'pass' : 'fail' };
 }
 
-/** On the windows whose middle lies in this stretch of swarm time. */
+/** Evaluates the thresholds on the windows whose midpoint lies in this range of swarm time. */
 export function judgeStretch(windows: readonly NodeWindow[], criteria: Criteria, fromMs: number, untilMs: number): Judged[] {
   const aggregate = createAggregate({ isWinner: () => true });
   for (const { node, window } of windows) {

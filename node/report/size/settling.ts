@@ -1,15 +1,15 @@
-// Whether a stretch of seconds is a steady state. A signal drifts when its two halves differ by more than matters and by
-// more than its noise explains. Noise is taken from the differences of successive seconds (von Neumann 1941), by their
-// median, so that neither a trend nor the burst after a step passes for noise.
+// Decides whether an interval is a steady state. A signal drifts if its two halves differ by more than the tolerance
+// and by more than its noise explains. Noise is estimated from the median difference of successive seconds (von Neumann
+// 1941), so that neither a trend nor the burst after a load change counts as noise.
 
 import { mean, sum } from '../numbers.ts';
 import type { Second } from './types.ts';
 
-/** Larger, and a queue that grows slowly passes for steady. */
+/** With a larger tolerance, a slowly growing queue would count as steady. */
 const DRIFT_SHARE = 0.05;
 const LATENCY_MS_MIN = 2;
 const STANDARD_ERRORS = 3;
-/** The median distance of two normal values, in standard deviations. */
+/** The median absolute difference of two normally distributed values, in standard deviations. */
 const MEDIAN_DISTANCE = 0.954;
 
 function directionOf(values: readonly number[], tolerance: number): 'rises' | 'falls' | null {
@@ -24,12 +24,12 @@ function directionOf(values: readonly number[], tolerance: number): 'rises' | 'f
 
 export type Drift = `${'latency' | 'throughput' | 'the number of endpoints'} ${'rises' | 'falls'}`;
 
-/** Null = settled. */
+/** Returns null if the interval is steady. */
 export function driftOf(seconds: readonly Second[]): Drift | null {
   const latencies = seconds.flatMap(({ latencyMs }) => latencyMs ?? []);
   const throughputs = seconds.map(({ throughputPerS }) => throughputPerS);
   const actives = seconds.map(({ active }) => active);
-  // As many must leave as come, however many are there already.
+  // Departures must match arrivals, regardless of how many endpoints are already active.
   const arrivalsOfHalf = sum(seconds.map(({ started }) => started)) / 2;
   const signals = [
     ['latency', latencies, Math.max(LATENCY_MS_MIN, DRIFT_SHARE * mean(latencies))],

@@ -1,6 +1,7 @@
-// Whether one load holds. While it warms up, the stretch that is judged slides, until one is steady and sound. From there
-// on every second counts, so that no lucky stretch decides. A load that is to be confirmed, that failed while it warmed up,
-// or whose shares chance may have put on either side of their limits, is held for longer.
+// Decides whether the target sustains one load. During warm-up, the evaluated interval slides forward until it is
+// steady and passes. From then on every second counts, so that a single lucky interval cannot decide the result. A load
+// is held longer if it must be confirmed, if it failed during warm-up, or if a rate is within sampling noise of its
+// limit.
 
 import { shareFigure } from '../compare-chance.ts';
 import { mean } from '../numbers.ts';
@@ -13,41 +14,41 @@ export interface TrialInit {
   readonly load: number;
   readonly change: Change;
   readonly mustConfirm: boolean;
-  /** While nothing has held, what fails may be the backlog of the step before. */
+  /** Until a load has held, a failure may be caused by the backlog of the previous step. */
   readonly mayBeBacklog: boolean;
-  /** Requests went on at a load that held: they are not only made as endpoints come. */
+  /** Requests continued at a load that held, so they are not made only when endpoints start. */
   readonly hasFlow: boolean;
-  /** Of the highest load that held. */
+  /** Threshold results of the highest load that held. */
   readonly earlier: readonly Judged[];
 }
 
 export interface Trial extends TrialInit {
   /** The last `holdS` seconds at this load. */
   readonly stretch: Second[];
-  /** Of all seconds since the change began. */
+  /** Taint reasons of all seconds since the load change began. */
   readonly taints: Set<string>;
   failedUsers: number;
-  /** From when all counts; null while it warms up. */
+  /** The second from which all samples count, or null during warm-up. */
   sinceS: number | null;
-  /** What failed first before that. */
+  /** The first failure during warm-up. */
   excused: string | null;
 }
 
-/** Null = too early to say. */
+/** Null means that it is too early to decide. */
 type Verdict = readonly [outcome: Outcome, why: string] | null;
 
-/** A late generator makes figures worse, never better: a load may hold in spite of a few such seconds. */
+/** An overloaded generator makes results worse, never better, so a load may hold despite a few tainted seconds. */
 export const TAINTED_SHARE_MAX = 0.2;
-/** With more users gone, thresholds hold for another load than the one that is named. */
+/** If more users are missing, the thresholds describe a lower load than the nominal one. */
 export const ABSENT_SHARE_MAX = 0.05;
-/** Stretches that confirm a load. By default a minute: calls that get no answer have timed out by then. */
+/** Number of intervals that confirm a load. By default this is one minute, after which unanswered calls have timed out. */
 const CONFIRMING_HOLDS = 6;
 
 export function beginTrial(init: TrialInit): Trial {
   return { ...init, stretch: [], taints: new Set(), failedUsers: 0, sinceS: null, excused: null };
 }
 
-/** Takes the second `atS` from T0; answers whether there is a whole stretch at this load. */
+/** Adds the second `atS` after T0. Returns whether a full interval at this load is available. */
 export function take(trial: Trial, atS: number, second: Second): boolean {
   const { change, stretch, rules } = trial;
   if (atS < change.beginS) return false;
@@ -62,26 +63,32 @@ export function judgedText({ selector, expression, observed, limit, unit, sample
   return `${selector} ${expression}, ${observed === null ? 'no samples' : `observed ${formatMeasured(observed, limit, unit)}${of}`}`;
 }
 
-/** Of a share: its limit lies within what chance does to so many samples. No number of them shows "never" or "always". */
+/**
+ * For a rate: whether its limit lies within the confidence interval for this sample count. Limits of 0 and 1 are
+ * exempt, because no sample count can prove "never" or "always".
+ */
 export function hasTooFew({ observed, limit, samples }: Judged): boolean {
   if (observed === null || samples === undefined || limit <= 0 || limit >= 1) return false;
   const { below, above } = shareFigure(observed * samples, samples);
   return observed - below < limit && limit < observed + above;
 }
 
-/** Too few, and waiting brings more. */
+/** There are too few samples, and waiting will provide more. */
 export const isOpen = (judged: Judged): boolean => hasTooFew(judged) && judged.isRare !== true;
 
-/** A target that hangs gives no samples, and so breaks no threshold. */
+/** A target that hangs produces no samples, and therefore fails no threshold. */
 export const isSilent = ({ stretch, hasFlow }: Trial): boolean => hasFlow && stretch.every(({ throughputPerS }) => throughputPerS === 0);
 
 export const absentOf = ({ stretch }: Trial): number => Math.round(mean(stretch.map(({ absent }) => absent)));
 
-/** What happens only as endpoints come is judged on those that came for this step; if none of that kind did, it stands. */
+/**
+ * A metric that has samples only when endpoints start is evaluated on the endpoints started for this step. If they
+ * produced no samples, the earlier result is kept.
+ */
 function thresholdsOf({ rules, change, sinceS, earlier }: Trial, untilS: number, { judge }: SearchPorts): readonly Judged[] {
   const recent = judge(untilS - rules.holdS, untilS);
   const counted = sinceS === null ? recent : judge(sinceS, untilS);
-  // Arrivals keep coming, however slowly.
+  // With an arrival rate, samples keep coming, however slowly.
   const samplesMin = rules.isWhole ? rules.holdS : 0;
   const areRare = recent.map(({ state, samples = samplesMin }) => state === 'no-samples' || samples < samplesMin);
   if (!areRare.includes(true)) return counted;
@@ -93,7 +100,7 @@ function thresholdsOf({ rules, change, sinceS, earlier }: Trial, untilS: number,
 
 const ofGenerator = (reasons: Iterable<string>): Verdict => ['generator', [...new Set(reasons)].join(', ')];
 
-/** What speaks against this load now, whether or not it will pass. */
+/** Returns the current problem with this load, whether it is transient or not. */
 function flawOf(trial: Trial, thresholds: readonly Judged[], isFinal: boolean): Verdict {
   const { stretch, taints, load } = trial;
   const failed = thresholds.filter((each) => each.state === 'fail' && (isFinal || !isOpen(each)));
@@ -111,7 +118,7 @@ function flawOf(trial: Trial, thresholds: readonly Judged[], isFinal: boolean): 
   }
   const empty = thresholds.find(({ state }) => state === 'no-samples');
   if (empty !== undefined) return ['unjudged', judgedText(empty)];
-  return absent > Math.max(1, ABSENT_SHARE_MAX * load) ? ['unsettled', `${absent} users had failed or were done`] : null;
+  return absent > Math.max(1, ABSENT_SHARE_MAX * load) ? ['unsettled', `${absent} users had failed or finished`] : null;
 }
 
 function warmUp(trial: Trial, thresholds: readonly Judged[], untilS: number): Verdict {
@@ -127,7 +134,8 @@ function warmUp(trial: Trial, thresholds: readonly Judged[], untilS: number): Ve
   if (outcome === 'broke') trial.excused ??= why;
   const mayMend = mayBeBacklog || isSilent(trial) || drift === 'latency falls' || drift === 'throughput rises';
   const isSure = outcome === 'broke' ? !mayMend : stretch.filter(({ tainted }) => tainted.length > 0).length > stretch.length / 2;
-  // Two stretches: one hiccup must not halve the answer, for the search never goes above a load that broke.
+  // Wait two intervals. The search never goes above a load that failed, so a single glitch could otherwise halve the
+  // result.
   return spentS >= (isSure ? 2 * rules.holdS : rules.patienceS) ? flaw : null;
 }
 
@@ -142,18 +150,19 @@ function hold(trial: Trial, thresholds: readonly Judged[], untilS: number, heldS
   }
   if (flaw !== null) return flaw;
   if ((mustConfirm || excused !== null) && heldS < confirmingS) return null;
-  // On the way up, a share of which nothing failed need not be proven: that of a higher load will be.
+  // While the load is still rising, a rate without failures needs no statistical proof, because a higher load will
+  // provide it.
   const isAwaited = (each: Judged): boolean => isOpen(each) && (mustConfirm || each.state === 'fail' || !Number.isInteger(each.observed));
   if (!isFinal && thresholds.some(isAwaited)) return null;
   const absent = absentOf(trial);
-  const despite = [excused === null ? [] : `not while it warmed up: ${excused}`, absent === 0 ? [] : `without ${absent} of the users`];
+  const despite = [excused === null ? [] : `not during warm-up: ${excused}`, absent === 0 ? [] : `without ${absent} of the users`];
   return ['held', despite.flat().join('; ')];
 }
 
-/** Of a trial that has a whole stretch; null while it goes on. */
+/** Returns the finished step, or null while the trial continues. The trial must have a full interval. */
 export function maybeConclude(trial: Trial, untilS: number, ports: SearchPorts): Step | null {
   const { rules, load, stretch, sinceS } = trial;
-  // Once a stretch: every look reads all windows since, and is one more chance to be lucky.
+  // Evaluate once per interval. Each evaluation reads all windows so far, and is another opportunity to pass by luck.
   if (sinceS !== null && (untilS - sinceS) % rules.holdS !== 0) return null;
   const thresholds = thresholdsOf(trial, untilS, ports);
   const verdict = sinceS === null ? warmUp(trial, thresholds, untilS) : hold(trial, thresholds, untilS, untilS - sinceS);

@@ -1,24 +1,25 @@
-// A search for capacity as data: what was tried, and what follows from it. `Sizing` is size.json. A load is a number of
-// endpoints at once, or of arrivals a second where all groups have a rate; throughput is requests a second that did not fail.
+// Data types of a capacity search: the steps and the results derived from them. `Sizing` is the format of size.json. A
+// load is a number of concurrent endpoints, or of arrivals per second if all groups have a rate. Throughput is
+// successful requests per second.
 
 import type { ThresholdResult } from '../summary-types.ts';
 
 export interface SearchRules {
   readonly from: number;
   readonly upTo: number;
-  /** Endpoints come whole, rates do not. */
+  /** True if the load is a number of endpoints, false if it is a rate. */
   readonly isWhole: boolean;
-  /** The search ends when the gap is this share of what held. */
+  /** The search ends when the remaining gap is this fraction of the load that held. */
   readonly precision: number;
-  /** Length of the stretch that is judged, and how long a load may take to give one. */
+  /** `holdS` is the length of the evaluated interval. `patienceS` is the maximum time to wait for a usable interval at one load. */
   readonly holdS: number;
   readonly patienceS: number;
 }
 
 export interface SearchPorts {
-  /** The thresholds on these seconds from T0. */
+  /** Evaluates the thresholds over this range of seconds after T0. */
   judge(fromS: number, untilS: number): readonly Judged[];
-  /** Orders a load; answers when the change begins, and the first second that has all of it. */
+  /** Sets the load. Returns the second in which the change begins and the first second at the full load. */
   order(load: number): Change;
 }
 
@@ -28,38 +29,41 @@ export interface Change {
 }
 
 export interface Judged extends ThresholdResult {
-  /** Of a share: of how many. */
+  /** For a rate: the number of samples. */
   readonly samples?: number;
-  /** It has next to no samples at a steady load, as connecting has: all since the load began to change were judged. */
+  /**
+   * The metric has almost no samples at a steady load (e.g. connection setup), so all samples since the start of the
+   * load change were evaluated.
+   */
   readonly isRare?: true;
 }
 
-/** One second of all nodes. */
+/** One second of measurements, aggregated over all nodes. */
 export interface Second {
   readonly throughputPerS: number;
-  /** Mean over all requests; null = none was answered. */
+  /** Mean over all requests, or null if no request got a response. */
   readonly latencyMs: number | null;
   readonly active: number;
   readonly started: number;
   readonly failed: number;
-  /** Users that the plan wants and that are not there: they failed, or were done. */
+  /** Planned users that are not active because they failed or finished. */
   readonly absent: number;
   readonly cpuCores: number;
-  /** Why the generator, and not the target, may have shaped it. */
+  /** Reasons why the generator, rather than the target, may have determined these values. */
   readonly tainted: readonly string[];
 }
 
-/** Only `broke` is held against the target. `unjudged`: a threshold had no samples. */
+/** Only `broke` counts against the target. `unjudged` means that a threshold had no samples. */
 export type Outcome = 'held' | 'broke' | 'generator' | 'unsettled' | 'unjudged';
 
 export interface Step {
   readonly load: number;
   readonly outcome: Outcome;
-  /** Of one that held: in spite of what, if anything. */
+  /** The reason for the outcome. For a step that held: its caveats, if any. */
   readonly why: string;
-  /** It had to hold for as long as an answer must. Of two steps at one load the later counts. */
+  /** The step had to hold for the full confirmation time. Of two steps at the same load, the later one counts. */
   readonly isConfirmation: boolean;
-  /** What was judged, seconds from T0. The three figures below are of its last stretch. */
+  /** The evaluated range, in seconds after T0. Throughput, latency and CPU usage describe its last interval. */
   readonly fromS: number;
   readonly untilS: number;
   readonly throughputPerS: number;
@@ -70,7 +74,7 @@ export interface Step {
 
 export type Ending = 'done' | 'not-recovered' | 'out-of-time' | 'interrupted' | 'swarm-failed';
 
-/** With its 95 % interval. */
+/** A value with its 95% confidence interval. */
 export interface Estimate {
   readonly value: number;
   readonly low: number;
@@ -78,38 +82,38 @@ export interface Estimate {
 }
 
 export interface Fit {
-  /** Throughput of a load of one; contention; coherency. */
+  /** Throughput at a load of 1 (lambda), contention (sigma) and coherency (kappa). */
   readonly lambda: Estimate;
   readonly sigma: Estimate;
   readonly kappa: Estimate;
-  /** The load of the highest throughput; null unless the steps show a peak near them. */
+  /** The load with the highest throughput, or null unless the peak is near the tested loads. */
   readonly peakLoad: Estimate | null;
-  /** Standard deviation of the steps from the curve, as a share. */
+  /** Relative standard deviation of the steps from the curve. */
   readonly misfit: number;
   readonly curve: readonly (Estimate & { readonly load: number })[];
 }
 
 export interface Need {
   readonly load: number;
-  /** How many times today's capacity that is; `low` is null where the target's limit was not found. */
+  /** The load as a multiple of the current capacity. `low` is null if the target's limit was not found. */
   readonly times: { readonly low: number | null; readonly high: number };
-  /** With the target as it is, by the law; null where the law has nothing to stand on. */
+  /** The USL prediction for the unchanged target, or null if the data does not support one. */
   readonly throughputPerS: Estimate | null;
   readonly isExtrapolated: boolean;
 }
 
-/** The part that each endpoint type has in the generator's processor time, or why that cannot be told. */
+/** Each endpoint type's fraction of the generator's CPU time, or the reason why it could not be measured. */
 export type Split = { readonly shares: ReadonlyMap<string, Estimate> } | { readonly why: string };
 
 export interface GeneratorSize {
   readonly load: number;
-  /** Busy cores like those that were measured. */
+  /** CPU cores in use, of the same kind as those measured. */
   readonly cores: number;
-  /** `share`: of several types, where it was measured. */
+  /** `share` is the type's fraction of the CPU time. It is set if there are several types and it was measured. */
   readonly types: readonly { readonly type: string; readonly cores: number; readonly share?: Estimate }[];
-  /** Why it was not: several types then share the measured sum as their declared costs do. */
+  /** Why the fractions were not measured. The measured total is then split by the types' declared costs. */
   readonly whyDeclared?: string;
-  /** `on`: the words for `launch`; null with the `problem`. */
+  /** `on` holds the arguments for `launch`. It is null if there is a `problem`. */
   readonly machines: readonly { readonly place: string; readonly on: string | null; readonly problem?: string }[];
 }
 
@@ -119,7 +123,7 @@ export interface Sizing {
   readonly unit: 'endpoints' | 'rate';
   readonly upTo: number;
   readonly ending: Ending;
-  /** The highest load that held, and the lowest that did not. */
+  /** `carries` is the highest load that held, and `limit` the lowest load that did not. */
   readonly carries: Step | null;
   readonly limit: Step | null;
   readonly steps: readonly Step[];

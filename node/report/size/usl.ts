@@ -1,7 +1,7 @@
-// The Universal Scalability Law (Gunther, Guerrilla Capacity Planning, 2007): X(N) = λN / (1 + σ(N - 1) + κN(N - 1)).
-// N / X is linear in 1/λ, σ/λ and κ/λ, so that least squares of the relative errors need no iteration; σ and κ stay at 0
-// or above by trying the law without each. Intervals are of a parametric bootstrap whose noise is itself drawn (Student's
-// t), because a few steps say little of their own scatter.
+// Fits the Universal Scalability Law (Gunther, Guerrilla Capacity Planning, 2007): X(N) = λN / (1 + σ(N - 1) + κN(N -
+// 1)). N / X is linear in 1/λ, σ/λ and κ/λ, so least squares on the relative errors needs no iteration; σ and κ are
+// kept non-negative by also fitting the model without each term. Confidence intervals come from a parametric bootstrap
+// that also samples the noise level (Student's t), because a few steps estimate their own variance poorly.
 
 import { createRng } from '../../base/rng.ts';
 import { sum } from '../numbers.ts';
@@ -15,7 +15,7 @@ export const FIT_POINTS_MIN = PARAMETERS + 2;
 const DRAWS = 400;
 const TAIL = 0.025;
 const CURVE_POINTS = 48;
-/** How far beyond the highest step the curve goes. */
+/** Extent of the curve, as a multiple of the highest tested load. */
 const CURVE_REACH = 1.25;
 const TERM_SETS = [[0], [0, 1], [0, 2], [0, 1, 2]];
 
@@ -23,7 +23,10 @@ const throughputOf = ({ lambda, sigma, kappa }: Law, load: number): number => (l
 const squaresOf = (law: Law, points: readonly Point[]): number =>
   sum(points.map(({ load, throughputPerS }) => (throughputPerS / throughputOf(law, load) - 1) ** 2));
 
-/** The weights with which the columns come nearest to all ones: Gauss-Jordan on the normal equations. */
+/**
+ * Returns the least-squares weights that combine the columns into a vector of ones. Uses Gauss-Jordan elimination on
+ * the normal equations.
+ */
 function weightsOf(columns: readonly (readonly number[])[]): number[] {
   let rows = columns.map((one) => [...columns.map((other) => sum(one.map((value, at) => value * other[at]!))), sum(one)]);
   for (const pivot of columns.keys()) {
@@ -50,7 +53,7 @@ export interface Fitted {
   throughputAt(load: number): Estimate;
 }
 
-/** Null: too few points. The law begins at a load of one. The same points give the same intervals. */
+/** Returns null if there are too few points. The model is defined for loads of 1 and above. The result is deterministic. */
 export function fitUsl(all: readonly Point[]): Fitted | null {
   const points = all.filter(({ load, throughputPerS }) => load >= 1 && throughputPerS > 0);
   if (points.length < FIT_POINTS_MIN) return null;

@@ -1,7 +1,8 @@
-// What each endpoint type costs the generator. Types share worker processes and grow together in a search, so its steps
-// cannot tell them apart. After it, all go down to a base; one type at a time goes up to the load that held; and the base
-// is measured once more, since a machine's speed wanders. What a type adds to the base gives its share. Work that one
-// type makes for another, as a sender for listeners, counts for the one that was raised.
+// Measures the generator CPU cost of each endpoint type. Types share worker processes and grow together during a
+// capacity search, so the search steps cannot separate them. After the search, all types drop to a baseline load, one
+// type at a time rises to the load that held, and the baseline is measured again because machine speed drifts. A type's
+// cost is the CPU it adds to the baseline, including work that it causes for other types (as a sender does for
+// listeners).
 
 import { mean, sum } from '../numbers.ts';
 import { studentT } from '../student.ts';
@@ -10,13 +11,13 @@ import { ABSENT_SHARE_MAX, TAINTED_SHARE_MAX } from './trial.ts';
 import type { Change, Estimate, SearchPorts, SearchRules, Second, Split } from './types.ts';
 
 export interface WeighingPorts extends SearchPorts {
-  /** Orders the groups of one type to their part of this load, until the next `order`. */
+  /** Sets the groups of one type to their part of this load, until the next `setLoad`. */
   raise(type: string, load: number): Change;
 }
 
 export interface WeighedGroup {
   readonly type: string;
-  /** Its users, or arrivals a second, at a load of one. */
+  /** The group's users, or arrivals per second, at a total load of 1. */
   readonly share: number;
   readonly isWhole: boolean;
 }
@@ -24,23 +25,23 @@ export interface WeighedGroup {
 export interface Weighing {
   readonly rules: SearchRules;
   readonly load: number;
-  /** `raised`: the part of a type's endpoints that the base lacks. */
+  /** `raised` is the fraction of a type's endpoints that is absent at the baseline. */
   readonly types: readonly { readonly type: string; readonly raised: number }[];
-  /** Busy cores by the second: of the base, of each type, of the base again. */
+  /** Per-second CPU core usage for the baseline, for each type, and for the baseline again. */
   readonly cores: number[][];
   change: Change;
   stretch: Second[];
   split: Split | null;
 }
 
-/** Of the load that held. Not nothing: listeners need somebody who sends. */
+/** The baseline as a fraction of the load that held. It is not zero, because listeners need a sender. */
 const BASE_SHARE = 0.25;
-/** Endpoints that come or leave cost more than those that stay. */
+/** Settling time after a load change. Starting and stopping endpoints costs more CPU than running them. */
 const CALM_S = 2;
-/** A share that may be further off than this is no measurement. */
+/** A fraction with a larger margin of error is discarded. */
 const MARGIN_MAX = 0.25;
 
-/** `load`: the highest that held. */
+/** `load` is the highest load that held. */
 export function beginWeighing(rules: SearchRules, groups: readonly WeighedGroup[], load: number, ports: WeighingPorts): Weighing {
   const types = [...Map.groupBy(groups, ({ type }) => type)].map(([type, own]) => {
     const amountAt = (all: number): number => sum(own.map(({ share, isWhole }) => (isWhole ? Math.ceil(share * all) : share * all)));
@@ -56,7 +57,10 @@ function varianceOfMean(values: readonly number[]): number {
   return sum(values.map((value) => (value - middle) ** 2)) / (values.length - 1) / values.length;
 }
 
-/** Intervals by the delta method. Each mean is as unsure as its seconds say, and at least as the two bases differ. */
+/**
+ * Computes confidence intervals with the delta method. The variance of each mean comes from its per-second samples, but
+ * is at least the variance between the two baselines.
+ */
 function splitOf({ types, cores, rules }: Weighing): Split {
   const [first, last] = [cores[0]!, cores.at(-1)!];
   const wander = (mean(first) - mean(last)) ** 2 / 2;
@@ -71,23 +75,23 @@ function splitOf({ types, cores, rules }: Weighing): Split {
     const ofTypes = sum(slopes.map((slope, other) => slope ** 2 * varianceOf(cores[other + 1]!)));
     const ofBase = (sum(slopes) ** 2 * (varianceOf(first) + varianceOf(last))) / 4;
     const margin = studentT(0.05, rules.holdS - 1) * Math.sqrt(ofTypes + ofBase);
-    if (!(margin <= MARGIN_MAX)) return { why: 'what they add is lost in the noise; give a longer --hold' };
+    if (!(margin <= MARGIN_MAX)) return { why: 'the CPU they add is within the measurement noise; increase --hold' };
     shares.set(type, { value, low: Math.max(0, value - margin), high: Math.min(1, value + margin) });
   }
   return { shares };
 }
 
-/** Why this stretch does not show what the endpoints usually cost; null when it does. */
+/** Returns why this interval does not represent the normal cost of the endpoints, or null if it does. */
 function flawOf({ stretch, load, cores }: Weighing, untilS: number, ports: WeighingPorts): string | null {
   const tainted = stretch.flatMap((second) => second.tainted.slice(0, 1));
   if (tainted.length > TAINTED_SHARE_MAX * stretch.length) return tainted[0]!;
-  if (mean(stretch.map(({ absent }) => absent)) > Math.max(1, ABSENT_SHARE_MAX * load)) return 'users had failed or were done';
+  if (mean(stretch.map(({ absent }) => absent)) > Math.max(1, ABSENT_SHARE_MAX * load)) return 'users had failed or finished';
   if (ports.judge(untilS - stretch.length, untilS).some(({ state }) => state === 'fail'))
-    return cores.length === 0 ? 'the target did not recover' : 'a threshold broke';
+    return cores.length === 0 ? 'the target did not recover' : 'a threshold failed';
   return driftOf(stretch);
 }
 
-/** Takes the second `atS` from T0, until there is a `split`. */
+/** Processes the second `atS` after T0. Call it for each second until `split` is set. */
 export function weigh(weighing: Weighing, atS: number, second: Second, ports: WeighingPorts): void {
   const { rules, load, types, cores, change, stretch } = weighing;
   if (atS < change.fullS + CALM_S) return;
