@@ -1,16 +1,16 @@
-// An author who holds the swarm key but was never invited into the roster: it seals well-formed entries as itself and
-// gossips them, claiming everything, leading far terms, counting members out, sealing the run, and ordering without the
-// operator's key. None of it may count (P7), and none of it may stop a node.
+// Simulates an intruder that has the swarm key but is not in the roster. It gossips well-formed entries under its own
+// identity that claim all shards, lead far-future terms, declare members down, seal the run, and issue commands without
+// the operator's key. Nodes must ignore all of them (P7) and keep running.
 
 import type { Entry, EntryBodies, EntryDraft, EntryKind, Gossip, Order } from '../../node/core/messages.ts';
 import { forgeOrder, seal } from './authority.ts';
 import { isUp, type World } from './world.ts';
 
-/** A new identity each time: an author that forks its own log is a broken node, which P2 leaves out. */
+/** Each intrusion uses a new identity, because an author that forks its own log is a faulty node, which P2 excludes. */
 const nameOf = (world: World): string => `zz-intruder${world.counts.intruders}`;
 /**
- * Far beyond every term and clock that a run reaches; the highest lamport that the log accepts would end the swarm's
- * own clocks.
+ * Far above any term or Lamport time that a run reaches. The highest Lamport time that the log accepts would exhaust
+ * the swarm's own clocks.
  */
 const FAR_TERM = 900_000;
 const FAR_LAMPORT = Math.floor(Number.MAX_SAFE_INTEGER / 2);
@@ -81,10 +81,7 @@ function sealAll(world: World, name: string, all: readonly Draft[], lamport: num
   return entries;
 }
 
-/**
- * `strength` (0..1) chooses between an author who says hello and one who does not, and between a near and a far
- * lamport.
- */
+/** `strength` (0..1) selects whether the intruder writes a `hello` entry, and whether it uses a near or a far Lamport time. */
 export function intrude(world: World, strength: number): void {
   const name = nameOf(world);
   const entries = sealAll(world, name, drafts(world, name, strength > 0.5), strength % 0.5 > 0.25 ? FAR_LAMPORT : 1_000_000);
@@ -113,7 +110,7 @@ export function intrude(world: World, strength: number): void {
   world.counts.intruders += 1;
 }
 
-/** An order with a wrong signature, at one node's control socket. */
+/** Returns a command with an invalid signature, to be sent to a node's control socket. */
 export function forgedOrderFor(world: World, amount: number): ReturnType<typeof forgeOrder> {
   const { manifest } = world.spec;
   const orders: Order[] = [

@@ -1,6 +1,6 @@
-// What the windows of a simulated node say of its load, worked out when somebody wants to read them: from the stretches
-// that its workers ran (`World.runs`), as workers tell it (node/worker/deltas.ts): levels are those at the window's
-// end, starts and ends are counted in the window they fall into, and so are the endpoints that went with their worker.
+// Lazily derives the load in a simulated node's windows from the intervals that its workers ran (`SimWorld.runs`). It
+// follows the rules of real workers (node/worker/deltas.ts): gauges hold the value at the end of the window, and
+// starts, ends and endpoints lost with a worker are counted in the window in which they occur.
 
 import type { ErrorCount, GeneratorHealth, GroupLoad, Window } from '../../node/report/stats-types.ts';
 import type { ShardRun, SimNode, SimWindow, World } from './world.ts';
@@ -8,10 +8,10 @@ import type { ShardRun, SimNode, SimWindow, World } from './world.ts';
 const HEALTHY: GeneratorHealth = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 
 const WINDOW_MS = 1000;
-/** A longer window is that of a node that stood still. */
+/** A window longer than this indicates a paused node. */
 const PAUSED_MS = 2000;
 
-/** Names of which none is part of another. */
+/** Names are zero-padded so that none is a substring of another. */
 export const groupName = (groupIndex: number): string => `group-${String(groupIndex).padStart(3, '0')}`;
 
 type Tally = { -readonly [K in keyof GroupLoad]: GroupLoad[K] } & { readonly claims: string[] };
@@ -21,7 +21,7 @@ interface Content {
   readonly errors: ErrorCount[];
 }
 
-/** The window that was open at `atMs`, by number; 0 when it never closed: what a node recorded before it died. */
+/** Returns the number of the window that was open at `atMs`, or 0 if the node died before closing it. */
 export function windowAt(windows: readonly (SimWindow | undefined)[], atMs: number): number {
   let low = 1;
   let high = windows.length;
@@ -33,13 +33,13 @@ export function windowAt(windows: readonly (SimWindow | undefined)[], atMs: numb
   return (windows[low]?.openedMs ?? Number.POSITIVE_INFINITY) <= atMs ? low : 0;
 }
 
-/** The first window from `number` on that was really played: the pretended ones (history.ts) take no time and hold nothing. */
+/** Returns the first simulated window at or after `number`. Synthetic windows (history.ts) have no duration or content. */
 export function skipHistory({ history }: World, { id }: SimNode, number: number): number {
   const range = history?.ranges.get(id);
   return range !== undefined && number >= range.first && number <= range.last ? range.last + 1 : number;
 }
 
-/** Adds one stretch of load to every window that it touches. */
+/** Adds one load interval to every window that it overlaps. */
 function addRun(world: World, contents: Map<number, Content>, windows: readonly SimWindow[], run: ShardRun): void {
   const { groupIndex, count } = world.spec.plan.shards[run.claim.shard]!;
   const group = groupName(groupIndex);
@@ -65,7 +65,7 @@ function addRun(world: World, contents: Map<number, Content>, windows: readonly 
   }
 }
 
-/** All windows of a node, by number from 1. */
+/** Returns a lookup function for a node's windows, numbered from 1. */
 export function loadWindows(world: World, node: SimNode): (number: number) => Window {
   const { windows } = node.ghost;
   const contents = new Map<number, Content>();

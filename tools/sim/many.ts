@@ -1,5 +1,5 @@
-// Many seeds over several processes: a seed needs nothing of another, so seed i goes to worker i % jobs and the counts
-// are added up. Worker threads, because results are plain data and a thread starts in a few milliseconds.
+// Runs many seeds in parallel. Seeds are independent, so seed i goes to worker i % jobs and the counts are summed. The
+// workers are threads, because results are plain data and a thread starts in a few milliseconds.
 
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
@@ -33,10 +33,10 @@ interface Share {
 }
 type News = { readonly failure: Failure } | { readonly seeds: number; readonly counts: Counts };
 
-/** With a large young generation, a whole seed dies before the garbage collector copies any of it. */
+/** With a large young generation, a seed's objects become garbage before the collector has to copy them. */
 const HEAP = { maxYoungGenerationSizeMb: 192 };
 
-/** Plays every `step`-th seed of [from, end). */
+/** Runs every `step`-th seed in [from, end). */
 function playShare(share: Share, tell: (news: News) => void): void {
   const counts = createCounts();
   const untilMs = monotonicNowMs() + share.secondsMax * 1000;
@@ -88,6 +88,6 @@ function playInThread(share: Share, hear: (news: News) => void): Promise<void> {
     const worker = new Worker(new URL(import.meta.url), { workerData: { share }, resourceLimits: HEAP });
     worker.on('message', hear);
     worker.on('error', reject);
-    worker.on('exit', (code) => (code === 0 ? resolve() : reject(new Error(`a simulator thread ended with ${code}`))));
+    worker.on('exit', (code) => (code === 0 ? resolve() : reject(new Error(`a simulator thread exited with code ${code}`))));
   });
 }

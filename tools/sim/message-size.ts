@@ -1,11 +1,12 @@
-// The size of messages on the wire. Log entries are encoded by the real codec; everything else is counted by its fields.
+// Estimates the wire size of messages. Log entries are encoded with the real codec; other sizes are estimated from the
+// fields.
 
 import type { Entry, Gossip, Message } from '../../node/core/messages.ts';
 import { createEntryCodec } from '../../node/wire/entry-codec.ts';
 
-/** A short message with its framing. */
+/** Size of a short message, including framing. */
 const ENVELOPE_BYTES = 100;
-/** A peer id and a number. */
+/** Size of a peer ID and a sequence number. */
 const VECTOR_ITEM_BYTES = 55;
 const REAL_HASH = '0'.repeat(64);
 const REAL_SIGNATURE = new Uint8Array(64);

@@ -1,8 +1,9 @@
-// The modelled mesh. A link is a connection; direct messages open one when there is none. Messages keep their order on
-// a link unless the seed says that one overtakes; a lost one is a stream that was reset. Gossip reaches every node
-// connected through links, each delivery with its own delay and loss. `blocked` is directed, so partitions may be
-// one-way; a link across a partition breaks after a while, and then both ends are told. Under the cost model, wan.ts
-// and gossip-mesh.ts decide how long things take.
+// Models the mesh. A link is a connection, and a direct message opens one if needed. Messages on a link stay in order
+// unless they are randomly reordered; a lost message represents a stream reset. Gossip reaches every transitively
+// linked node, with independent delay and loss per delivery.
+//
+// `blocked` is directed, so partitions can be one-way. A link across a partition breaks after a delay, and both ends
+// are notified. Under the cost model, wan.ts and gossip-mesh.ts determine the latencies.
 
 import type { Gossip, Message, NodeId } from '../../node/core/messages.ts';
 import type { Work } from './event-loop.ts';
@@ -13,15 +14,15 @@ import { isUp, type SimNode, type World } from './world.ts';
 
 export interface Network {
   readonly size: number;
-  /** links[a * size + b] = 1: connected; symmetric. */
+  /** `links[a * size + b]` is 1 if a and b are connected. Symmetric. */
   readonly links: Uint8Array;
-  /** blocked[a * size + b] > 0: nothing passes from a to b; counts the partitions that say so. */
+  /** `blocked[a * size + b]` counts the partitions that block traffic from a to b. */
   readonly blocked: Uint8Array;
   /** True time of the last delivery scheduled from a to b. */
   readonly lastArrivalMs: Float64Array;
-  /** Which nodes gossip of a node reaches, computed when first needed after a change. */
+  /** The nodes that each node's gossip reaches. Computed lazily after a topology change. */
   readonly reach: (readonly number[] | null)[];
-  /** By pair: what waits for a handshake that is under way. */
+  /** Callbacks waiting for a pending handshake, by node pair. */
   readonly opening: Map<number, (() => void)[]>;
 }
 
@@ -40,13 +41,13 @@ export const topologyChanged = (network: Network): void => {
   network.reach.fill(null);
 };
 
-/** Tells `node` that its connection to `peer` has opened or closed. */
+/** Notifies `node` that its connection to `peer` has opened or closed. */
 function notify(world: World, node: SimNode, peer: SimNode, type: 'peer-up' | 'peer-down', delayMs: number): void {
   const run = (): void => {
     if (world.spec.costs !== undefined) (type === 'peer-up' ? addPeer : removePeer)(node, peer);
     world.step(node, { type, nowMs: 0, peer: peer.id });
   };
-  // A connection that was opened again in the meantime keeps its place in the gossip mesh.
+  // A connection that has been reopened in the meantime stays in the gossip mesh.
   const isStale = (): boolean => world.spec.costs !== undefined && (type === 'peer-up') !== isLinked(world.network, node.index, peer.index);
   bring(world, node, delayMs, { type: 'job', costMs: 0, run: () => (isStale() ? undefined : run()) });
 }
@@ -54,7 +55,7 @@ function notify(world: World, node: SimNode, peer: SimNode, type: 'peer-up' | 'p
 export const isLinked = (network: Network, a: number, b: number): boolean => network.links[a * network.size + b] === 1;
 export const isBlocked = (network: Network, a: number, b: number): boolean => network.blocked[a * network.size + b]! > 0;
 
-/** Connects two nodes when nothing is in the way. True when they are connected afterwards. */
+/** Connects two nodes if they can reach each other. Returns true if they are connected afterward. */
 export function connect(world: World, a: SimNode, b: SimNode): boolean {
   const { network } = world;
   if (a === b || isLinked(network, a.index, b.index)) return a !== b;
@@ -89,7 +90,10 @@ export function disconnect(world: World, a: SimNode, b: SimNode, noticeMs: numbe
   notify(world, b, a, 'peer-down', world.chance.network.between(0, noticeMs));
 }
 
-/** A machine that died is noticed at once when its system closes the connections, late when it vanished whole. */
+/**
+ * Closes all links of a dead node. Peers notice quickly if the operating system closes the connections, and late if the
+ * whole host is gone.
+ */
 export function dropLinks(world: World, node: SimNode, noticeMs: number): void {
   for (const peer of world.nodes) disconnect(world, node, peer, noticeMs);
 }
@@ -106,7 +110,10 @@ export function sendMessage(world: World, from: SimNode, to: NodeId, message: Me
   transmit(world, from, to, bytes, (target) => world.step(target, { type: 'message', nowMs: 0, from: from.id, message }), isLowPriority);
 }
 
-/** Sends `bytes` on a direct stream. `arrive` runs in the receiver's event loop: never if they are lost, twice if duplicated. */
+/**
+ * Sends `bytes` on a direct stream. `arrive` runs in the receiver's event loop. It does not run if the message is lost,
+ * and runs twice if it is duplicated.
+ */
 export function transmit(
   world: World,
   from: SimNode,
@@ -145,7 +152,7 @@ export function transmit(
   bring(world, target, arrivalMs - agenda.nowMs + delayMs(world), job);
 }
 
-/** Nodes that gossip of `source` can reach over links that pass in that direction; a paused node forwards nothing. */
+/** Returns the nodes that gossip from `source` can reach over unblocked links. A paused node does not forward gossip. */
 function reachOf(world: World, source: SimNode): readonly number[] {
   const { network, nodes } = world;
   const known = network.reach[source.index];

@@ -1,6 +1,6 @@
-// One simulated node process: the bounded inbox, step, the sync of what must be durable, then the effects in order;
-// ticks; starts, restarts and crashes. While a sync is under way nothing is stepped (as in node/runtime/loop.ts); while
-// paused nothing at all. Under the cost model, work also waits while the event loop is busy (event-loop.ts).
+// Simulates one node process: the bounded inbox, core steps, disk syncs, effects, ticks, starts, restarts and crashes.
+// The core is not stepped during a sync (as in node/runtime/loop.ts) or a pause. Under the cost model, work also waits
+// while the event loop is busy (event-loop.ts).
 
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
 import { hashString } from '../../node/base/rng.ts';
@@ -20,16 +20,16 @@ import { closeWindows } from './windows.ts';
 import { createWorkers, killWorkers } from './workers.ts';
 import { isUp, type SimNode, type World } from './world.ts';
 
-/** A tick this long after the deadline at the latest; the runtime promises 50 ms. */
+/** Maximum delay of a tick after its deadline. The runtime guarantees 50 ms. */
 const TICK_LATE_MS = 12;
-/** The runtime ticks at least this often; the core's own deadlines (wakeAtMs) ask for nearly all ticks. */
+/** Maximum interval between ticks. Nearly all ticks are triggered by the core's deadlines (`wakeAtMs`). */
 const TICK_IDLE_MS = 1000;
-/** More steps in a row than this that leave a deadline in the past: the core would spin. */
+/** Maximum number of consecutive steps that leave a deadline in the past. More indicates a busy loop in the core. */
 const TICK_STREAK_MAX = 300;
 const INBOX_MAX = 50_000;
 const SEEDS_DIALLED = 3;
 
-/** Smaller swarms compute their assignments on every node, so that a difference between nodes would show. */
+/** In smaller swarms every node computes its own assignment, so that differences between nodes are detected. */
 const SHARING_NODES_MIN = 50;
 
 const isFree = (world: World, node: SimNode): boolean =>
@@ -38,7 +38,7 @@ const isFree = (world: World, node: SimNode): boolean =>
 export function deliver(world: World, node: SimNode, work: Work): void {
   if (!isUp(node)) return;
   if (isFree(world, node) && !node.isWaking) return perform(world, node, work);
-  // The runtime does not let a tick wait behind a queue.
+  // As in the runtime, a tick skips the queue.
   if (work.type === 'tick' && node.isWaking) node.inbox.unshift(work);
   else if (work.type === 'job' && work.isLowPriority === true) node.backlog.jobs.push(work);
   else if (node.inbox.length < INBOX_MAX) node.inbox.push(work);
@@ -51,7 +51,7 @@ function perform(world: World, node: SimNode, work: Work): void {
   work.run();
 }
 
-/** The end of a sync or a pause drains the inbox by itself. */
+/** No wake-up is needed during a sync or a pause, because the inbox is drained when it ends. */
 function wakeWhenFree(world: World, node: SimNode): void {
   if (node.isWaking || node.status !== 'live' || node.syncing !== null) return;
   node.isWaking = true;
@@ -111,7 +111,7 @@ function scheduleTick(world: World, node: SimNode): void {
   const { agenda } = world;
   const wakeMs = Math.max(agenda.nowMs, toTrueMs(node.clock, node.state!.wakeAtMs));
   node.tickStreak = wakeMs <= agenda.nowMs ? node.tickStreak + 1 : 0;
-  if (node.tickStreak > TICK_STREAK_MAX) throw new Error(`${node.id} asks to be woken in the past again and again`);
+  if (node.tickStreak > TICK_STREAK_MAX) throw new Error(`${node.id} repeatedly requests a wake-up time in the past`);
   const dueMs = Math.min(wakeMs, agenda.nowMs + TICK_IDLE_MS);
   if (node.tickAtMs <= dueMs + TICK_LATE_MS && node.tickAtMs > agenda.nowMs) return;
   const atMs = dueMs + world.chance.nodes.between(0.05, TICK_LATE_MS);
@@ -152,7 +152,7 @@ function configOf(world: World, node: SimNode): NodeConfig {
   return world.sabotage.config === undefined ? config : world.sabotage.config(config, node);
 }
 
-/** First start, or a start with the data that survived. */
+/** Starts a node, or restarts it from the data that survived on disk. */
 export function startNode(world: World, node: SimNode): void {
   if (isUp(node) || node.status === 'exited') return;
   const isRestart = node.life > 0;
@@ -182,7 +182,7 @@ export function startNode(world: World, node: SimNode): void {
   closeWindows(world, node);
 }
 
-/** As node/adapters/mesh/seeds.ts: a few of the ticket's seeds, in an order of this node's own. */
+/** Connects to a few of the ticket's seeds in a node-specific order, as node/adapters/mesh/seeds.ts does. */
 function keepSeeds(world: World, node: SimNode, indexes: readonly number[]): void {
   const rankOf = ({ id, index }: SimNode): number =>
     isLinked(world.network, node.index, index) ? -1 : hashString(id, hashString(node.id));
@@ -192,8 +192,8 @@ function keepSeeds(world: World, node: SimNode, indexes: readonly number[]): voi
 }
 
 /**
- * What the mesh adapter does on its own: it keeps dialling the ticket's seeds, also when it is not alone, or islands
- * would never meet.
+ * Models the mesh adapter, which keeps dialing the ticket's seeds even when it has peers. Otherwise disconnected
+ * components would never merge.
  */
 function joinMesh(world: World, node: SimNode, life: number): void {
   if (node.life !== life || !isUp(node)) return;
@@ -220,7 +220,7 @@ export function pauseNode(world: World, node: SimNode): void {
 export function resumeNode(world: World, node: SimNode): void {
   if (node.status !== 'paused') return;
   node.status = 'live';
-  // The checkers measure how long a node ran without contact, and a stopped process cannot act on a deadline.
+  // The checkers measure how long a node ran without contact, and a paused process cannot act on a deadline.
   node.ghost.contactMs = Math.max(node.ghost.contactMs, world.agenda.nowMs - world.spec.timing.graceMs);
   topologyChanged(world.network);
   const tick: NodeEvent = { type: 'tick', nowMs: 0 };

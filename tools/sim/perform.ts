@@ -1,6 +1,6 @@
-// Performs one step's effects against the modelled disk, mesh and workers, in the order of events.ts, and answers what
-// the core started (plans, provisioning, preparing, judging) after random delays, sometimes with the failure that the
-// seed ordered.
+// Performs the effects of one step against the modeled disk, mesh and workers, in the order defined in events.ts.
+// Operations that the core starts (loading the plan, provisioning, preparing, evaluating) complete after random delays
+// and fail at the rates in the spec.
 
 import type { ExitName } from '../../node/base/errors.ts';
 import type { Effects, NodeEvent, Start } from '../../node/core/events.ts';
@@ -12,7 +12,7 @@ import { connect, dropLinks, isBlocked, publishGossip, sendMessage, topologyChan
 import { grantLoad, killWorkers, startLoad, stopLoad } from './workers.ts';
 import { isUp, type SimNode, type World } from './world.ts';
 
-/** The node's runtime asks for the bundle this often before it gives up. */
+/** Number of times that the runtime requests the bundle before it gives up. */
 const BUNDLE_TRIES = 16;
 
 export function makeDurable(node: SimNode, effects: Effects): void {
@@ -20,8 +20,8 @@ export function makeDurable(node: SimNode, effects: Effects): void {
 }
 
 /**
- * Every so many seeds, what is sent is frozen: a node that goes on writing to a message it sent would tell the future
- * to others.
+ * For every Nth seed, sent messages are frozen. This detects a node that mutates a message after sending it, which
+ * would leak later state to its peers.
  */
 const FREEZE_EVERY = 16;
 
@@ -31,7 +31,7 @@ function freezeDeep(value: unknown): void {
   for (const part of Object.values(value)) freezeDeep(part);
 }
 
-/** Everything after the sync. */
+/** Performs the effects that follow the disk sync. */
 export function performEffects(world: World, node: SimNode, effects: Effects): void {
   if (world.spec.seed % FREEZE_EVERY === 0) {
     for (const gossip of effects.publish) freezeDeep(gossip);
@@ -61,7 +61,7 @@ function exitNode(world: World, node: SimNode, exit: ExitName): void {
   topologyChanged(world.network);
 }
 
-/** The answer reaches this life of the node only. */
+/** Delivers a response to the current incarnation of the node only. */
 function answer(world: World, node: SimNode, delayMs: number, event: NodeEvent): void {
   const life = node.life;
   world.agenda.after(delayMs, () => {
@@ -141,16 +141,16 @@ function loadPlan(world: World, node: SimNode, start: Extract<Start, { what: 'lo
     answer(world, node, chance.between(5, 300), event);
     return;
   }
-  if (triesLeft === 0) return answer(world, node, 0, { type: 'plan-failed', nowMs: 0, message: 'nobody has the bundle' });
+  if (triesLeft === 0) return answer(world, node, 0, { type: 'plan-failed', nowMs: 0, message: 'no peer has the bundle' });
   world.agenda.after(500, () => loadPlan(world, node, start, life, triesLeft - 1));
 }
 
-/** In one piece or two, as a slow target would answer. */
+/** Returns the meetings in one or two batches, as a slow target would. */
 function provision(world: World, node: SimNode, start: Extract<Start, { what: 'provision' }>): void {
   const { workers: chance } = world.chance;
   const { claim, meetings } = start;
   if (chance.yes(world.spec.misfortune.provisionFails)) {
-    return answer(world, node, chance.between(50, 2000), { type: 'provision-failed', nowMs: 0, claim, message: 'target says 503' });
+    return answer(world, node, chance.between(50, 2000), { type: 'provision-failed', nowMs: 0, claim, message: 'target returned 503' });
   }
   const facts = meetings.map((meeting): MeetingFacts => ({ meeting, values: { pin: `${meeting}-${node.id}` } }));
   const cut = chance.whole(0, facts.length);

@@ -1,6 +1,6 @@
-// One seed from beginning to end: build the cluster, play the safety phase with its faults, heal, wait for the run to
-// end, look at what is left. Returns what was exercised, or the alarm that was raised; a failing seed is played again
-// with its transcript on.
+// Runs one seed: builds the cluster, runs the safety phase with its faults, heals, waits for the run to end, and checks
+// the final state. Returns the coverage counts and any failure. A failing seed is run again with the transcript
+// enabled.
 
 import { createAgenda } from './agenda.ts';
 import { createChance, PURPOSE } from './chance.ts';
@@ -31,7 +31,7 @@ import { isUp, type Sabotage, type SimNode, type World } from './world.ts';
 
 export interface Failure {
   readonly seed: number;
-  /** `crash`: the core threw; that breaks every promise at once. */
+  /** The violated guarantee, or `crash` if the core threw an exception. */
   readonly promise: PromiseName | 'crash';
   readonly message: string;
   readonly atMs: number;
@@ -48,13 +48,13 @@ export interface SeedOutcome {
 
 export interface SeedOptions {
   readonly sabotage?: Sabotage;
-  /** Called with every transcript line as it is made. */
+  /** Called with each transcript line as it is produced. */
   readonly write?: (line: string) => void;
-  /** Plays this instead of what the seed would draw. */
+  /** Overrides the spec that would be drawn from the seed. */
   readonly spec?: SimSpec;
-  /** Ends the simulation early, without the checks of its end. */
+  /** Ends the simulation early and skips the final checks. */
   readonly isEnough?: () => boolean;
-  /** One more checker, which is called before those of the promises. */
+  /** An additional checker, called before the guarantee checkers. */
   readonly watch?: (world: World) => Checker;
 }
 
@@ -152,7 +152,7 @@ function schedule(world: World): void {
   }
   agenda.at(spec.submitMs, () => submit(world, world.nodes[spec.submitTo]!));
   for (const fault of spec.faults) agenda.at(fault.atMs, () => strike(world, fault));
-  // After everything that ends at that moment.
+  // Heal after all faults that end at `healMs`.
   agenda.at(spec.healMs + 1, () => heal(world));
   if (spec.costs !== undefined) maintainMeshes(world);
   const audit = (): void => {
@@ -183,7 +183,7 @@ function play(world: World, { isEnough }: SeedOptions): void {
   }
   const deathMs = world.agenda.nowMs + 2 * world.spec.timing.stopMs;
   while (world.agenda.runNext(deathMs)) {
-    // Workers die a little after their nodes; the last of them may still be on their way out.
+    // Workers exit shortly after their nodes, so drain the remaining events.
   }
   world.checkers.atEnd();
 }

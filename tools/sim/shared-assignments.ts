@@ -1,15 +1,15 @@
-// Every node computes the same assignment from the same decisions, at a cost of shards times nodes. The simulated nodes of
-// a large swarm share the result, and each is charged the processor time that it would have taken.
+// Every node computes the same assignment from the same decisions, at a cost of O(shards × nodes). The simulated nodes
+// of a large swarm share one cached result, and each is charged the CPU time that the computation would have taken.
 
 import { type AssignmentFold, assignmentOf } from '../../node/core/chain.ts';
 import { COST_MS } from './costs.ts';
 import { occupy } from './event-loop.ts';
 import type { SimNode, World } from './world.ts';
 
-/** By the last decision, which names all before it. Entries are never shared between simulations. */
+/** Keyed by the last decision, which identifies all earlier ones. Entries are never shared between simulations. */
 const folds = new WeakMap<object, AssignmentFold>();
 
-/** `assignmentOf` changes the fold that it continues, and other nodes still use that one. */
+/** `assignmentOf` mutates the state that it continues from, and other nodes still use that state. */
 function copyOf(fold: AssignmentFold): AssignmentFold {
   const copy = (value: unknown): unknown => (value instanceof Map ? new Map(value) : value instanceof Set ? new Set(value) : value);
   return Object.fromEntries(Object.entries(fold).map(([name, value]) => [name, copy(value)])) as unknown as AssignmentFold;

@@ -1,6 +1,5 @@
-// What one seed stands for, as data: the machines, the network, the plan, the operator's wishes and the faults, all
-// drawn before the first virtual millisecond (draw.ts, draw-plan.ts, draw-faults.ts). A run is a function of this and
-// of the same seed.
+// The data that one seed expands to: nodes, network, plan, operator commands and faults. All of it is drawn before the
+// simulation starts (draw-spec.ts, draw-plan.ts, draw-faults.ts). A run is a pure function of the spec and its seed.
 
 import type { Timing } from '../../node/core/config.ts';
 import type { Capabilities, Manifest, NodeId, NodeRole } from '../../node/core/messages.ts';
@@ -13,28 +12,28 @@ export interface NodeSpec {
   readonly id: NodeId;
   readonly role: NodeRole;
   readonly voter: boolean;
-  /** It dials others, and nobody can dial it. */
+  /** The node can dial out but accepts no inbound connections. */
   readonly isBehindNat?: boolean;
-  /** True time of its start. Infinity: an expected machine that never comes. */
+  /** True start time. Infinity for an expected node that never starts. */
   readonly bornMs: number;
   readonly clock: Clock;
   readonly capabilities: Capabilities;
 }
 
 export interface NetworkSpec {
-  /** Share of direct messages lost (their stream is reset) and delivered twice. */
+  /** Fractions of direct messages that are lost (by a stream reset) and duplicated. */
   readonly loss: number;
   readonly duplicates: number;
-  /** Share of direct messages that overtake their predecessors. */
+  /** Fraction of direct messages that are reordered ahead of earlier ones. */
   readonly overtaking: number;
   readonly gossipLoss: number;
-  /** Gossip loss within the first seconds of a node: its mesh is still grafting. */
+  /** Gossip loss rate in a node's first seconds, while its mesh is still grafting. */
   readonly gossipLossJoining: number;
   readonly delayMsMin: number;
   readonly delayMsMax: number;
 }
 
-/** Chances, per request, that something outside the core fails. */
+/** Per-request failure probabilities of operations outside the core. */
 export interface MisfortuneSpec {
   readonly provisionFails: number;
   readonly prepareFails: number;
@@ -42,14 +41,14 @@ export interface MisfortuneSpec {
   readonly teardownFails: number;
 }
 
-/** 'coordinator': whoever acts as coordinator when the fault strikes (a random node when nobody does). */
+/** A node index, or 'coordinator' for the acting coordinator at the time of the fault (a random node if there is none). */
 export type Target = number | 'coordinator';
 
 export type FaultKind =
   | 'partition'
   | 'one-way'
   | 'isolate'
-  /** The node is cut off, and its connections outlast that. */
+  /** The node is unreachable, but its connections survive the outage. */
   | 'outage'
   | 'collect-garbage'
   | 'sigstop'
@@ -64,7 +63,7 @@ export type FaultKind =
   | 'intruder'
   | 'abort-wanted'
   | 'signal-leave'
-  /** The vendor takes the machine back: told at once, gone for good after the duration. */
+  /** The provider reclaims the instance. The node is notified immediately and terminated after the duration. */
   | 'spot-notice'
   | 'storage-failed'
   | 'clock-jumped';
@@ -74,13 +73,13 @@ export interface FaultSpec {
   readonly atMs: number;
   readonly durationMs: number;
   readonly target: Target;
-  /** Meaning by kind: loss share, sync delay, side of the partition (as a share of the nodes) ... */
+  /** Depends on the kind: for example the loss rate, the sync delay, or the fraction of nodes on one side of a partition. */
   readonly amount: number;
 }
 
 export interface SimSpec {
   readonly seed: number;
-  /** As in a ticket of `run`. */
+  /** Set as in a ticket that the `run` command creates. */
   readonly isLedBySeed?: boolean;
   readonly nodes: readonly NodeSpec[];
   readonly expectNodes: number;
@@ -93,35 +92,35 @@ export interface SimSpec {
   readonly submitMs: number;
   readonly submitTo: number;
   readonly network: NetworkSpec;
-  /** Regions and processor time, in place of the delays of `network`. Without it, work is free. */
+  /** Regions and CPU costs, which replace the delays of `network`. If absent, work takes no time. */
   readonly costs?: CostSpec;
-  /** The nodes whose addresses are in the ticket, by index. By default, each node dials one of the first three now and then. */
+  /** Indexes of the nodes whose addresses are in the ticket. By default, each node periodically dials one of the first three. */
   readonly ticketSeeds?: readonly number[];
   readonly misfortune: MisfortuneSpec;
   readonly faults: readonly FaultSpec[];
-  /** All faults end here; from then on the run must come to its end. */
+  /** Time at which all faults end. From then on, the run must terminate. */
   readonly healMs: number;
-  /** Nothing at all goes wrong: the checkers then expect the exact plan and exit 0. */
+  /** No fault or failure occurs, so the checkers expect the exact plan and exit code 0. */
   readonly isFaultFree: boolean;
   /**
-   * No faults, or only such as must not change how the run ends: intruders, forged orders, clock steps, a
-   * coordinator that stalls within its timeout, an observer that is away.
+   * There are only faults that must not change the outcome: intruders, forged commands, clock steps, a coordinator that
+   * stalls for less than its timeout, or an absent observer.
    */
   readonly isHarmless: boolean;
-  /** The faults cost load, but the run must reach its planned end. */
+  /** The faults reduce the load, but the run must reach its planned end. */
   readonly mustComplete?: boolean;
 }
 
-/** The first witness, or the first node of a swarm that has none. */
+/** Returns the first witness, or the first node if the swarm has no witness. */
 export const founderOf = ({ nodes }: SimSpec): NodeId => (nodes.find(({ role }) => role === 'witness') ?? nodes[0]!).id;
 
-/** A founder that does not vote. */
+/** Returns the founder if it is not a voter. */
 export const observerOf = (spec: SimSpec): NodeSpec | undefined => spec.nodes.find(({ id, voter }) => !voter && id === founderOf(spec));
 
-/** How long witnesses wait for a coordinator: longer than the others, as seeds do. */
+/** Returns the time that witnesses wait for a coordinator. Like seeds, they wait longer than other nodes. */
 export const witnessAloneMs = ({ timing }: SimSpec): number => timing.graceMs * 3;
 
-/** The latest true time at which the last node may still be there; see promise-5.ts for the tighter bounds. */
+/** Returns the true time by which all nodes must have exited. See p5-nothing-left.ts for tighter limits. */
 export function endBoundMs(spec: SimSpec): number {
   const { timing, plan, manifest } = spec;
   const setupMs = timing.formMsMax + manifest.setupMsMax + timing.startLeadMs;

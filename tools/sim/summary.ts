@@ -1,5 +1,4 @@
-// What `npm run sim` prints: a failure so that it can be understood and replayed, and at the end how much was
-// exercised.
+// Formats the output of `npm run sim`: each failure with its replay command, and a final coverage summary.
 
 import { COUNTED } from './counts.ts';
 import type { ManyResult } from './many.ts';
@@ -26,7 +25,7 @@ export function describeSummary(result: ManyResult): string {
     `${seeds} seeds in ${(elapsedMs / 1000).toFixed(1)} s on ${jobs} cores: ${perS.toFixed(1)} seeds/s, ${(perS / jobs).toFixed(1)} per core`,
     `exercised: ${COUNTED.map((name) => `${name} ${counts[name]}`).join(', ')}`,
     `runs ended: ${tableText(counts.endings)}`,
-    `nodes left: ${tableText(counts.exits)}`,
+    `node exits: ${tableText(counts.exits)}`,
     failures.length === 0
       ? 'clean'
       : `${failures.length} FAILED: ${failures.map((failure) => `${failure.seed} (${failure.promise})`).join(', ')}`,

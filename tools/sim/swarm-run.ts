@@ -1,5 +1,5 @@
-// Plays one large swarm (swarm-spec.ts) under all checkers, with faults at set times after the load has started, and
-// measures what its operator would care about.
+// Simulates one large swarm (swarm-spec.ts) under all checkers. Injects faults at fixed times after the load starts,
+// and measures the results that matter to an operator.
 
 import type { EndReason, Entry } from '../../node/core/messages.ts';
 import { createChance, PURPOSE } from './chance.ts';
@@ -17,9 +17,9 @@ export type SwarmFault = (typeof SWARM_FAULTS)[number];
 export interface SwarmCase extends Omit<SwarmShape, 'durationMs'> {
   readonly faults: readonly SwarmFault[];
   readonly pauseMs: number;
-  /** Seconds of windows that every node is given before the first fault. */
+  /** Seconds of synthetic windows that each node is given before the first fault. */
   readonly historyS: number;
-  /** Leaves out the exit of the nodes, which takes a fifth of the processor time. */
+  /** Skips the shutdown of the nodes, which takes a fifth of the CPU time. */
   readonly stopsAtVerdict?: boolean;
   /** Called with each fault, election and decision as it happens. */
   readonly tell?: (line: string) => void;
@@ -27,7 +27,7 @@ export interface SwarmCase extends Omit<SwarmShape, 'durationMs'> {
   readonly write?: (line: string) => void;
 }
 
-/** The case of the benchmark. */
+/** The configuration of the swarm-1000 benchmark. */
 export const SWARM_1000: SwarmCase = {
   seed: 1,
   loadNodes: 1000,
@@ -39,40 +39,40 @@ export const SWARM_1000: SwarmCase = {
   historyS: 3 * 3600,
 };
 
-/** A time is null when what it waits for never happened. */
+/** A duration is null if the event that ends it never occurred. */
 export interface SwarmResult {
-  /** The promise that a checker found broken, which ends the simulation. */
+  /** The guarantee violation that ended the simulation, if any. */
   alarm: string | null;
   end: EndReason | null;
   hasVerdict: boolean;
-  /** Until every shard runs: from the moment at which the last node had a connection to the swarm, and from its boot. */
+  /** Time until all shards run, measured from the last node's first connection to the swarm and from its boot. */
   startMs: number | null;
   startAfterBootMs: number | null;
-  /** Terms that began although the coordinator was not struck. The first term and an observer's handover are planned. */
+  /** Elections that no coordinator fault caused. The first term and an observer's handover do not count. */
   needlessElections: number;
   resignations: number;
-  /** From the loss of the coordinator until another node leads. */
+  /** Time from the loss of the coordinator until a successor is elected. */
   successorMs: number | null;
   /** Shards that stopped on a surviving node before the run ended. */
   stoppedShards: number;
   survivorWindows: number;
   missingWindows: number;
-  /** Of the load nodes that do not vote, just before the first fault. */
+  /** Connections per non-voting load node, just before the first fault. */
   connectionsMedian: number;
   connectionsMax: number;
-  /** Until the load starts. */
+  /** Bytes that the seed sent before the load started. */
   seedSentBytes: number;
-  /** Shares of the time just before the first fault: the coordinator's event loop, and the busiest statistics thread. */
+  /** Utilization of the coordinator's event loop and of the busiest statistics thread, just before the first fault. */
   loopUtilization: number;
   statisticsUtilization: number;
 }
 
-/** Utilization is measured between these times after T0, and the first fault strikes within a second after that. */
+/** Utilization is measured between these offsets from T0. The first fault is injected within the following second. */
 const STEADY_FROM_MS = 2000;
 const STEADY_TO_MS = 6000;
-/** Long enough for the leases of lost nodes to run out and their shards to move. */
+/** Long enough for the leases of lost nodes to expire and their shards to be reassigned. */
 const FAULT_GAP_MS = 20_000;
-/** An alarm may name every node. */
+/** Alarms are truncated because they may list every node. */
 const ALARM_LENGTH_MAX = 600;
 
 interface Run {
@@ -80,7 +80,7 @@ interface Run {
   readonly swarm: SwarmCase;
   readonly result: SwarmResult;
   coordinator: SimNode;
-  /** True time at which the coordinator was struck; null once it has a successor. */
+  /** True time of the coordinator fault, or null once a successor is elected. */
   struckMs: number | null;
   isStarted: boolean;
 }
@@ -91,7 +91,7 @@ function tell({ world, swarm }: Run, what: string): void {
 
 const nameOf = ({ spec, index }: SimNode): string => `${spec.role} ${index} (${spec.capabilities.labels.region})`;
 
-/** A region with a voter, if there is one apart from those of the coordinator and the first seed. */
+/** Returns the nodes of a region that contains neither the coordinator nor the first seed, preferring a region with a voter. */
 function regionToLose({ world, coordinator }: Run): SimNode[] {
   const { regions } = world.spec.costs!;
   const isElsewhere = ({ index }: SimNode): boolean => regions[index] !== regions[coordinator.index] && regions[index] !== regions[0];
@@ -164,7 +164,7 @@ function onElected(run: Run, node: SimNode, term: number): void {
   run.coordinator = node;
 }
 
-/** The checker of P6 makes sure that every window which is not listed as missing is in the report. */
+/** The P6 checker verifies that every window not listed as missing is in the report. */
 function countWindows({ world, result }: Run, { missing }: JudgeStart): void {
   const survivors = world.nodes.filter((node) => node.spec.role === 'load' && !node.isGone);
   const lastOf = new Map(survivors.map((node) => [node.id, node.disk.windowLast]));
@@ -238,10 +238,10 @@ export function runSwarm(swarm: SwarmCase): SwarmResult {
 const START_MS_MAX = 10_000;
 const SUCCESSOR_MS_MAX = 4000;
 
-/** The goals of swarm-1000 that a swarm has missed. */
+/** Returns the swarm-1000 goals that the result does not meet. */
 export function missedGoals(result: SwarmResult): string[] {
   const goals: Record<string, boolean> = {
-    'no promise is broken': result.alarm === null,
+    'no guarantee is violated': result.alarm === null,
     'the run completes with a verdict': result.end === 'completed' && result.hasVerdict,
     'the load starts within 10 s of the last join': result.startMs !== null && result.startMs <= START_MS_MAX,
     'there is no election without a fault': result.needlessElections === 0,

@@ -1,5 +1,5 @@
-// A large, realistic swarm for the simulator: equal machines in six regions that boot within 15 s, two shards a machine,
-// the cost model, and a network that loses nothing by itself. swarm-run.ts adds the faults.
+// Builds the spec of a large, realistic swarm: identical instances in six regions that boot within 15 s, two shards per
+// instance, the cost model, and a lossless network. swarm-run.ts adds the faults.
 
 import { createHash } from 'node:crypto';
 import { timingFor } from '../../node/core/config.ts';
@@ -12,28 +12,31 @@ import type { NodeSpec, SimSpec } from './spec.ts';
 export interface SwarmShape {
   readonly seed: number;
   readonly loadNodes: number;
-  /** Machines without load, each in another region, that the first seed hands over to. With 0, load nodes vote. */
+  /**
+   * Number of voters that generate no load, each in a different region. The first seed hands coordination over to them.
+   * With 0, load nodes vote.
+   */
   readonly dedicatedVoters: number;
   readonly onCoordinatorLoss: Manifest['onCoordinatorLoss'];
   readonly syncMs: number;
   readonly durationMs: number;
 }
 
-/** The ticket has the addresses of the dedicated voters, so they come first, then the first seed, then the load nodes. */
+/** The ticket contains the addresses of the dedicated voters, so they start first, followed by the first seed and then the load nodes. */
 const SEED_MS = 1000;
 const FIRST_BOOT_MS = 10_000;
 const BOOT_MS = 15_000;
 const SHARDS_PER_NODE = 2;
 const ENDPOINTS_PER_SHARD = 50;
-/** The clocks of cloud machines run within 100 ppm. */
+/** The clocks of cloud instances drift by at most 100 ppm. */
 const DRIFT = 0.0001;
 const TYPES = ['browser', 'exec', 'h323', 'hls', 'http', 'rtp', 'sip', 'sipp', 'viewer', 'webrtc', 'websocket'];
 const VENDORS = ['aws', 'gce', 'linode'];
 
-/** As long as a real peer id, because ids are most of a roster and a version vector. */
+/** Returns an ID as long as a real peer ID, because IDs dominate the size of rosters and version vectors. */
 function peerId(seed: number, index: number): string {
   const digest = createHash('sha256').update(`${seed} ${index}`).digest('hex');
-  // A property name is interned, which makes every comparison and map look-up of it faster.
+  // Property names are interned, which speeds up comparisons and map lookups.
   return Object.keys({ [`12D3KooW${digest.slice(0, 39)}-${String(index).padStart(4, '0')}`]: 0 })[0]!;
 }
 
@@ -119,7 +122,7 @@ export function swarmSpec(shape: SwarmShape): SimSpec {
     costs: { regions: nodes.map(({ index }) => regionOf(shape, index)), syncMs },
     misfortune: { provisionFails: 0, prepareFails: 0, loadPlanFails: 0, teardownFails: 0 },
     faults: [],
-    // The checkers are strictest after the heal, and the faults of a large swarm leave them no excuse.
+    // The checkers are strictest after the heal, and the faults of a large swarm do not justify relaxing them.
     healMs: 0,
     isFaultFree: false,
     isHarmless: false,

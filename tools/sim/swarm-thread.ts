@@ -1,10 +1,10 @@
-// Plays one large swarm in a worker thread of its own. A thousand logs need a larger heap than a process has by default,
-// and the heap is returned as soon as the swarm has ended.
+// Simulates one large swarm in a dedicated worker thread. A thousand logs need more than the default heap, and the
+// thread releases its heap as soon as the simulation ends.
 
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { runSwarm, type SwarmCase, type SwarmResult } from './swarm-run.ts';
 
-/** A large young generation lets most messages die before the garbage collector copies them. */
+/** With a large young generation, most messages become garbage before the collector has to copy them. */
 const HEAP = { maxOldGenerationSizeMb: 8192, maxYoungGenerationSizeMb: 384 };
 
 if (!isMainThread && workerData?.swarm !== undefined) parentPort?.postMessage(runSwarm(workerData.swarm));

@@ -1,6 +1,6 @@
-// What happened, two ways: a hash over every step, always kept, which shows that the same seed gives the same run; and,
-// when asked for, one readable line per step ("time node event -> effects"). A failing seed is run again to get the
-// lines, so that clean runs never pay for them.
+// Records a simulation in two forms. A hash over all steps is always computed, to verify that a seed is deterministic.
+// On request, a transcript has one line per step ("time node event -> effects"). A failing seed is run again to produce
+// the transcript, so passing runs do not pay for it.
 
 import { hashString, mix32 } from '../../node/base/rng.ts';
 import type { Effects, NodeEvent } from '../../node/core/events.ts';
@@ -12,7 +12,7 @@ export interface Trace {
   readonly isOn: boolean;
   readonly lines: string[];
   step(trueMs: number, node: SimNode, event: NodeEvent, effects: Effects): void;
-  /** Something outside the nodes: a fault, a heal, load that begins or ends. */
+  /** Records an event outside the nodes, such as a fault, a heal, or the start or end of load. */
   note(trueMs: number, text: string): void;
 }
 
@@ -37,7 +37,7 @@ function effectsHash(effects: Effects): number {
   return hash * 31 + effects.report.length;
 }
 
-/** `write` gets every line as it is made (--trace); `keep` keeps the last so many. */
+/** `write` receives each line as it is produced (--trace). `keep` is the number of recent lines to retain. */
 export function createTrace(options: { readonly keep: number; readonly write?: (line: string) => void }): Trace {
   const lines: string[] = [];
   const isOn = options.keep > 0 || options.write !== undefined;

@@ -1,5 +1,5 @@
-// Connections between regions under the cost model: a handshake takes round trips and processor time at both ends, and a
-// message takes processor time, its sender's uplink and the distance.
+// Models connections between regions under the cost model. A handshake costs round trips and CPU time at both ends. A
+// message costs CPU time, the sender's uplink bandwidth and the propagation delay.
 
 import { HANDSHAKES_MAX } from '../../node/adapters/mesh/handshakes.ts';
 import { DEFAULT_MESH_LIMITS } from '../../node/adapters/mesh/limits.ts';
@@ -7,13 +7,13 @@ import { bytesCostMs, COST_MS, type CostSpec, HANDSHAKE_ROUND_TRIPS, oneWayMs, U
 import { occupy, type Work } from './event-loop.ts';
 import type { SimNode, World } from './world.ts';
 
-/** Queues along the way add up to this share to the distance. */
+/** Maximum queuing delay, as a fraction of the propagation delay. */
 const JITTER_SHARE = 0.1;
-/** So many packets are lost, and TCP sends them again after a round trip and its minimum timeout. */
+/** Fraction of packets that are lost. TCP retransmits them after a round trip plus its minimum timeout. */
 const RETRANSMITTED_SHARE = 0.002;
 const RETRANSMIT_MS_MIN = 200;
 
-/** Hands work to a node after a delay, unless the node has restarted by then. */
+/** Delivers work to a node after a delay, unless the node has restarted by then. */
 export function bring(world: World, node: SimNode, delayMs: number, work: Work): void {
   const life = node.life;
   world.agenda.after(delayMs, () => {
@@ -24,7 +24,7 @@ export function bring(world: World, node: SimNode, delayMs: number, work: Work):
 export const pairKey = (world: World, a: SimNode, b: SimNode): number =>
   Math.min(a.index, b.index) * world.network.size + Math.max(a.index, b.index);
 
-/** The inbound handshakes of one process, which take turns as in node/adapters/mesh/handshakes.ts. */
+/** The inbound handshakes of one process, queued as in node/adapters/mesh/handshakes.ts. */
 export interface Handshakes {
   running: number;
   readonly waiting: (() => void)[];
@@ -34,7 +34,10 @@ function admitHandshakes(handshakes: Handshakes): void {
   while (handshakes.running < HANDSHAKES_MAX && handshakes.waiting.length > 0) handshakes.waiting.shift()!();
 }
 
-/** `a` dials `b`. Calls `onOpen` and then whatever waits in `network.opening`, or `onTimeout`, unless the connection breaks first. */
+/**
+ * Simulates `a` dialing `b`. Calls `onOpen` and then the callbacks queued in `network.opening`, or calls `onTimeout`.
+ * Calls neither if the connection breaks first.
+ */
 export function shakeHands(world: World, costs: CostSpec, a: SimNode, b: SimNode, onOpen: () => void, onTimeout: () => void): void {
   const { agenda, network } = world;
   const { handshakes, life } = b;
@@ -76,7 +79,7 @@ export function shakeHands(world: World, costs: CostSpec, a: SimNode, b: SimNode
   });
 }
 
-/** Charges the sender for a message, and returns how long from now it takes to arrive. */
+/** Charges the sender for a message and returns the delay until it arrives. */
 export function transitMs(world: World, costs: CostSpec, from: SimNode, to: SimNode, bytes: number): number {
   const { usage } = from;
   const chance = world.chance.network;

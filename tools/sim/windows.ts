@@ -1,5 +1,6 @@
-// Every node that knows the manifest closes one window a second of its own clock, numbered on from what its spool
-// holds, until its `done` entry is written. The window is on disk before the node hears of it, as the runtime does it.
+// From the time it has the manifest until it writes its `done` entry, a node closes one window per second of its own
+// clock. Numbering continues from the spool. As in the runtime, a window is written to disk before the core is
+// notified.
 
 import { followingSpan } from '../../node/report/window-span.ts';
 import { toNodeMs } from './clock.ts';

@@ -1,7 +1,8 @@
-// The modelled workers of one node: which claims' load runs, from when, until when. Endpoint lives are not played one
-// by one; a shard runs or it does not. Workers are processes of their own: they go on while their node is paused and
-// guard the grant themselves, on the node's clock; they die with their node, a little later. What they tell the node
-// waits when it is paused.
+// Models the workers of one node: which claims generate load, and when. Endpoint sessions are not simulated
+// individually; a shard is either running or not.
+//
+// Workers are separate processes. They keep running while their node is paused, enforce the grant themselves on the
+// node's clock, and exit shortly after their node dies. Their messages to a paused node are queued.
 
 import type { Start, Stop } from '../../node/core/events.ts';
 import type { Claim } from '../../node/core/messages.ts';
@@ -12,13 +13,13 @@ interface Load {
   readonly claim: Claim;
   phase: 'waiting' | 'running' | 'stopping';
   run: ShardRun | null;
-  /** On the node's clock: when its last endpoint is to stop. */
+  /** Planned stop time of the last endpoint, on the node's clock. */
   readonly stopAtNodeMs: number;
 }
 
 /**
- * Load that ends this close to its planned stop was delivered: the coordinator's clock, which ends the run, differs a
- * little.
+ * Load that ends this close to its planned stop counts as delivered, because the coordinator ends the run by a slightly
+ * different clock.
  */
 const DELIVERED_ERROR_MS = 400;
 const DELIVERED_ERROR_SHARE = 0.012;
@@ -27,7 +28,7 @@ export interface Workers {
   readonly node: SimNode;
   readonly life: number;
   readonly loads: Map<string, Load>;
-  /** Load may run until then, on the node's clock. */
+  /** Expiry of the grant, on the node's clock. */
   untilMs: number;
   isGuardScheduled: boolean;
   areDead: boolean;
@@ -50,7 +51,7 @@ function tellStopped(world: World, workers: Workers, claims: readonly Claim[], f
   if (node.life === workers.life) world.deliver(node, { type: 'load-stopped', nowMs: 0, claims, finished });
 }
 
-/** The stretch that ran up to now is over; the claim may go on in a restarted worker. */
+/** Ends the current load interval. The claim may continue in a restarted worker. */
 function endRun(world: World, workers: Workers, load: Load, finished: boolean): void {
   const { run } = load;
   if (run === null) return;
@@ -67,7 +68,7 @@ function endLoad(world: World, workers: Workers, load: Load, finished: boolean):
   endRun(world, workers, load, finished);
 }
 
-/** Ends the loads after `delayMs` (on any clock: short) and says so in one go. */
+/** Ends the loads after `delayMs` and reports them in one event. The delay is short enough to ignore clock drift. */
 function windDown(world: World, workers: Workers, loads: readonly Load[], delayMs: number, finished: boolean): void {
   for (const load of loads) load.phase = 'stopping';
   world.agenda.after(delayMs, () => {
@@ -84,7 +85,7 @@ function windDown(world: World, workers: Workers, loads: readonly Load[], delayM
 
 const notStopping = (workers: Workers): Load[] => [...workers.loads.values()].filter((load) => load.phase !== 'stopping');
 
-/** The workers' own guard: everything stops within stopMs once the grant has passed. */
+/** The workers' watchdog: all load stops within `stopMs` after the grant expires. */
 function guardGrant(world: World, workers: Workers): void {
   workers.isGuardScheduled = false;
   if (workers.areDead || workers.loads.size === 0 || world.sabotage.workersIgnoreGrant === true) return;
@@ -92,7 +93,7 @@ function guardGrant(world: World, workers: Workers): void {
   const lapsing = notStopping(workers);
   if (lapsing.length === 0) return;
   world.counts.lapses += 1;
-  world.trace.note(world.agenda.nowMs, `workers of ${workers.node.id}: grant passed, ${lapsing.length} loads stop`);
+  world.trace.note(world.agenda.nowMs, `workers of ${workers.node.id}: grant expired, stopping ${lapsing.length} loads`);
   windDown(world, workers, lapsing, world.chance.workers.between(0, world.spec.timing.stopMs * 0.98), false);
 }
 
@@ -152,16 +153,14 @@ export function stopLoad(world: World, workers: Workers, stop: Stop): void {
     if (load === undefined) unknown.push(claim);
     else if (load.phase !== 'stopping') known.push(load);
   }
-  // Never in the same breath: what the workers said before is still on its way to the node.
+  // Reply asynchronously, because earlier messages from the workers may still be in flight to the node.
   if (unknown.length > 0) world.agenda.after(0.2, () => tellStopped(world, workers, unknown, false));
   const { stopMs } = world.spec.timing;
   if (known.length > 0)
     windDown(world, workers, known, Math.min(stopMs, stop.graceMs + 50) * world.chance.workers.between(0.01, 0.98), false);
 }
 
-/**
- * A worker process dies and is started again: the same claims go on after a gap, and the node's core never hears of it.
- */
+/** Crashes and restarts a worker process. The same claims resume after a gap, and the node's core is not notified. */
 export function crashWorkers(world: World, workers: Workers, gapMs: number): void {
   if (workers.areDead) return;
   for (const load of workers.loads.values()) {
@@ -175,7 +174,7 @@ export function crashWorkers(world: World, workers: Workers, gapMs: number): voi
   }
 }
 
-/** The node is gone (crash or exit): its workers notice the closed channel and leave. */
+/** Stops the workers after their node has crashed or exited, as they do when they detect the closed IPC channel. */
 export function killWorkers(world: World, workers: Workers): void {
   if (world.sabotage.workersOutliveNode === true) return;
   world.agenda.after(world.chance.workers.between(0, 100), () => {
@@ -184,7 +183,7 @@ export function killWorkers(world: World, workers: Workers): void {
   });
 }
 
-/** Loads that run at this moment. */
+/** Returns the number of loads that are currently running. */
 export function runningCount(workers: Workers): number {
   let count = 0;
   for (const load of workers.loads.values()) if (load.run !== null) count += 1;

@@ -1,6 +1,5 @@
-// The shared record of one simulated cluster. Parts (network, disk, workers, faults, checkers) are functions over it;
-// it has no behaviour of its own. "True" times are agenda times; node times are always named by the clock they belong
-// to.
+// The shared state of one simulated cluster. The network, disk, workers, faults and checkers are functions over it.
+// "True" times are those of the event queue; a node time is always named after its clock.
 
 import type { ExitName } from '../../node/base/errors.ts';
 import type { NodeConfig } from '../../node/core/config.ts';
@@ -33,23 +32,23 @@ export interface SimNode {
   readonly id: NodeId;
   clock: Clock;
   status: NodeStatus;
-  /** Counts starts. What was scheduled in an earlier life is void. */
+  /** Number of starts. Events scheduled by an earlier incarnation are discarded. */
   life: number;
   state: NodeState | null;
   bornMs: number;
   crashedMs: number;
-  /** Crashed and not coming back. */
+  /** The node has crashed and will not restart. */
   isGone: boolean;
   /** Work that arrived while the node was paused, syncing or busy, in order. */
   inbox: Work[];
   backlog: Backlog;
-  /** Whether the agenda will look at the inbox when the event loop is free. */
+  /** True if a task is scheduled to drain the inbox when the event loop becomes free. */
   isWaking: boolean;
   readonly usage: Usage;
-  /** Kept under the cost model only. */
+  /** Maintained only under the cost model. */
   peers: Peers;
   handshakes: Handshakes;
-  /** Effects whose persist part is being synced; nothing is stepped meanwhile. */
+  /** Effects whose `persist` entries are being synced to disk. The core is not stepped during a sync. */
   syncing: Effects | null;
   /** The sync ended while the node was paused. */
   isSyncedWhilePaused: boolean;
@@ -63,14 +62,14 @@ export interface SimNode {
   slowDiskUntilMs: number;
   slowDiskSyncMs: number;
   hasBundle: boolean;
-  /** Closes the open window before its second is over. */
+  /** Closes the current window early. */
   closeWindow: () => void;
   exit: ExitName | null;
   exitMs: number;
   readonly ghost: NodeGhost;
 }
 
-/** When a window was open: in true time, and as its node knew swarm time. What it says of load follows from `World.runs`. */
+/** The time span of a window, in true time and in the node's view of swarm time. Its load is derived from `World.runs`. */
 export interface SimWindow {
   readonly openedMs: number;
   readonly closedMs: number;
@@ -78,62 +77,59 @@ export interface SimWindow {
   readonly durationMs: number;
 }
 
-/** What the simulator knows about a node from watching its effects, independent of what the node believes. */
+/** Ghost state: what the simulator has observed in a node's effects, independent of the node's own state. */
 export interface NodeGhost {
-  /** Entries in its log, per author: highest contiguous seq by its persist and keep effects. */
+  /** Highest contiguous seq per author in the node's log, according to its `persist` and `keep` effects. */
   readonly held: Map<NodeId, number>;
-  /** True times at which it learned of a manifest and of a roster; -1 = not yet. */
+  /** True times at which the node received a manifest and a roster, or -1 if it has not. */
   manifestMs: number;
   rosterMs: number;
-  /** True time of its `done` entry, and what it said. */
+  /** True time of the node's `done` entry, and the last window that the entry declares. */
   doneMs: number;
   doneWindowLast: number;
-  /** True time at which it learned (or wrote) `phase sealed`. */
+  /** True time at which the node received or wrote `phase sealed`. */
   sealedMs: number;
   sealedExit: ExitName | null;
-  /** True time at which it last heard a heartbeat or an answer of a coordinator, or acted itself. */
+  /** True time at which the node last received a heartbeat or a response from a coordinator, or acted as coordinator. */
   contactMs: number;
-  /** True time at which the newest status report that was answered had been sent. */
+  /** True send time of the latest acknowledged status report. */
   grantBaseMs: number;
-  /** True time at which its last load stopped. */
+  /** True time at which the node's last load stopped. */
   loadEndedMs: number;
-  /** The last window that it closed before it knew of the start. */
+  /** The last window that the node closed before it learned the start time. */
   idleWindowLast: number;
-  /** Each window by its number. */
+  /** Windows, indexed by number. */
   readonly windows: SimWindow[];
-  /** When it learned that others were counted out, as the runtime notes it. */
+  /** When the node learned that each peer was declared down, as the runtime records it. */
   readonly lostAtMs: Map<NodeId, number>;
   pausedMs: number;
 }
 
-/**
- * Where a bug is put in on purpose, to prove that the checkers notice (test/sim). All hooks may look at the whole
- * world.
- */
+/** Hooks that inject deliberate bugs, to prove that the checkers detect them (test/sim). Hooks may inspect the whole world. */
 export interface Sabotage {
   readonly config?: (config: NodeConfig, node: SimNode) => NodeConfig;
-  /** What the node hears instead; null = it never hears it. */
+  /** Replaces an event that the node receives. Returning null drops the event. */
   readonly event?: (event: NodeEvent, node: SimNode, world: World) => NodeEvent | null;
-  /** What the node does instead. */
+  /** Replaces the node's effects. */
   readonly effects?: (effects: Effects, event: NodeEvent, node: SimNode, world: World) => Effects;
-  /** What a replica does instead. */
+  /** Replaces a replica's effects. */
   readonly replica?: (effects: ReplicaEffects, world: World) => ReplicaEffects;
-  /** What the final report says instead. */
+  /** Replaces the summary of the final report. */
   readonly summary?: (summary: Summary) => Summary;
-  /** Workers do not look at their grant. */
+  /** Workers ignore the expiry of their grant. */
   readonly workersIgnoreGrant?: boolean;
-  /** Workers stay when their node dies or leaves. */
+  /** Workers keep running after their node crashes or exits. */
   readonly workersOutliveNode?: boolean;
 }
 
-/** One stretch of a shard's load on one node, in true time. */
+/** One uninterrupted interval of a shard's load on one node, in true time. */
 export interface ShardRun {
   readonly nodeIndex: number;
   readonly claim: Claim;
   readonly beginMs: number;
   endMs: number;
   isFinished: boolean;
-  /** Its worker died. */
+  /** The interval ended because its worker died. */
   isTornOff: boolean;
 }
 
@@ -148,27 +144,27 @@ export interface World {
   readonly counts: Counts;
   readonly sabotage: Sabotage;
   readonly chance: { readonly network: Chance; readonly disk: Chance; readonly workers: Chance; readonly nodes: Chance };
-  /** Hands an event to a node: now, or when its sync or pause is over; dropped when it is not up. */
+  /** Delivers work to a node, immediately or after its sync or pause ends. The work is dropped if the node is not up. */
   deliver: (node: SimNode, work: Work) => void;
-  /** Steps the core at once. Only a job may call it, and only once, because a job has its turn in the event loop. */
+  /** Steps the core immediately. Only a job may call this, and only once, because a job holds one turn of the event loop. */
   step: (node: SimNode, event: NodeEvent) => void;
   checkers: Checkers;
   isHealed: boolean;
-  /** The pretended past (history.ts), and the numbers that it takes up in each node's spool. */
+  /** The synthetic history (history.ts) and the window numbers that it occupies in each node's spool. */
   history?: { readonly seconds: number; readonly ranges: ReadonlyMap<NodeId, Range> };
-  /** Set while losing traffic on purpose ('lossy' faults). */
+  /** Additional loss rate during a 'lossy' fault. */
   extraLoss: number;
-  /** All entries that a node (or an intruder, as itself) really sealed. */
+  /** All entries that were sealed by their actual author, whether a node or an intruder. */
   readonly sealed: Set<Entry>;
-  /** Orders that the operator really gave. */
+  /** Counts of the commands that the operator actually sent. */
   readonly orders: { stops: number; scales: number; aborts: number };
   /** All load that ran, by shard. */
   readonly runs: ShardRun[][];
 }
 
 /**
- * A joiner that only a deposed coordinator admitted, and whose claims reached none of those that are left: nobody can
- * tell that it ever carried load.
+ * True for a joiner that only a deposed coordinator admitted and whose claims reached no surviving node. The swarm has
+ * no record that it generated load.
  */
 export const isUnheardOf = (judge: SimNode, { id }: SimNode): boolean => {
   const { chain, facts } = judge.state!;
