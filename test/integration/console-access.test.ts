@@ -1,6 +1,6 @@
-// Whether everybody can use the console's page, measured: axe-core over every view of it, and over the richest ones in
-// dark colours and on a phone; no view wider than a phone or a page at twice or four times its size; nothing too small for a finger;
-// colours of the user's own; less motion. New views belong in test/support/page-kit.ts, and are measured here then.
+// Accessibility tests of the console page: axe-core on every view, and on the richest views in dark mode and on a
+// phone; no horizontal overflow on phones or at 200 % and 400 % zoom; touch target sizes; forced colors; reduced
+// motion. Views are listed in test/support/page-harness.ts.
 
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -12,7 +12,7 @@ import { long, longOrCi, needs } from '../support/parts.ts';
 
 const need = needs('chromium');
 const RULES = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
-/** Two phones, and a desk's page at twice and at four times its size. */
+/** Two phones, and a desktop at 200 % and 400 % zoom. */
 const narrow = [PHONE, { width: 414, height: 896 }, { width: 640, height: 450 }, { width: 320, height: 256 }];
 /** WCAG 2.2, 2.5.8 */
 const TARGET_PX_MIN = 24;
@@ -21,10 +21,10 @@ const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.mi
 let kit: PageKit;
 
 const LOOKS_MAX = 5;
-/** Of all views, on a machine that is busy with other tests. */
+/** Time limit for all views on a machine that is busy with other tests. */
 const ALL_VIEWS_MS_MAX = 180_000;
 
-/** What is wrong and stays so: on a busy machine a page needs a moment to see how wide it is, and what of it scrolls. */
+/** Returns the findings that persist after retries, because a page needs time to lay itself out on a busy machine. */
 async function lasting(page: Page, look: (page: Page) => Promise<string[]>): Promise<string[]> {
   for (let looks = 1; ; looks++) {
     const found = await look(page);
@@ -35,7 +35,7 @@ async function lasting(page: Page, look: (page: Page) => Promise<string[]>): Pro
 
 const faults = (page: Page): Promise<string[]> => lasting(page, faultsNow);
 
-/** What axe finds, a line each. It comes over the debugger's line, which the page's policy does not forbid. */
+/** Returns one line per axe violation. The script is injected through the debugging protocol, which the CSP does not restrict. */
 async function faultsNow(page: Page): Promise<string[]> {
   await page.evaluate(axe);
   const options = JSON.stringify({ runOnly: RULES, resultTypes: ['violations'] });
@@ -48,17 +48,17 @@ const tooWide = async (page: Page): Promise<string[]> => {
   return px === 0 ? [] : [`${px} px too wide`];
 };
 
-/** What is too small to be hit with a finger. A link within a sentence may be. */
+/** Returns the touch targets that are too small. */
 const tooSmall = (page: Page): Promise<string[]> =>
   page.evaluate(`[...document.querySelectorAll('button, a, summary, input, select, [tabindex="0"]')]
     .map((element) => ({ element, box: element.getBoundingClientRect() }))
     .filter(({ element, box }) => box.width > 0 && !element.matches('.skip') && Math.min(box.width, box.height) < ${TARGET_PX_MIN})
     .map(({ element, box }) => element.outerHTML.slice(0, 80) + ' ' + box.width + 'x' + box.height)`);
 
-describe.skipIf(need.isMissing)(need.title("access to the console's page"), () => {
+describe.skipIf(need.isMissing)(need.title('accessibility of the console page'), () => {
   usePageKit((made) => (kit = made));
 
-  it.skipIf(longOrCi.isMissing)(longOrCi.title('has no faults that axe-core knows'), { timeout: ALL_VIEWS_MS_MAX }, async () => {
+  it.skipIf(longOrCi.isMissing)(longOrCi.title('has no axe-core violations'), { timeout: ALL_VIEWS_MS_MAX }, async () => {
     const { demo, page } = await kit.open({}, { colorScheme: 'light', viewport: DESKTOP });
     for (const view of views) {
       await goToView(page, demo, view);
@@ -70,11 +70,11 @@ describe.skipIf(need.isMissing)(need.title("access to the console's page"), () =
 
   const looks: ReadonlyArray<readonly [string, BrowserContextOptions]> = [
     ['dark, on a phone', { colorScheme: 'dark', viewport: PHONE, hasTouch: true }],
-    ['dark, on a desk', { colorScheme: 'dark', viewport: DESKTOP }],
+    ['dark, on a desktop', { colorScheme: 'dark', viewport: DESKTOP }],
     ['light, on a phone', { colorScheme: 'light', viewport: PHONE }],
   ];
   it.skipIf(long.isMissing).each(looks)(
-    long.title('nor where colours or width are others: %s'),
+    long.title('has no violations with other colors or widths: %s'),
     { timeout: ALL_VIEWS_MS_MAX },
     async (_name, look) => {
       const { demo, page } = await kit.open({}, look);
@@ -86,7 +86,7 @@ describe.skipIf(need.isMissing)(need.title("access to the console's page"), () =
   );
 
   it.skipIf(long.isMissing)(
-    long.title('fits, and is hit with a finger, on phones and at twice and four times its size'),
+    long.title('fits and has large enough touch targets on phones and at 200 % and 400 % zoom'),
     { timeout: ALL_VIEWS_MS_MAX },
     async () => {
       const { demo, page } = await kit.open({}, { viewport: PHONE, hasTouch: true });
@@ -106,7 +106,7 @@ describe.skipIf(need.isMissing)(need.title("access to the console's page"), () =
     },
   );
 
-  it('can be read under the mouse, too', async () => {
+  it('has enough contrast on hover', async () => {
     const { demo, page } = await kit.open({ groups: 1 }, { colorScheme: 'light', viewport: DESKTOP });
     await page.goto(`${demo.url}/#/catapult`);
     const start = page.getByRole('button', { name: 'Start the run' });
@@ -119,10 +119,10 @@ describe.skipIf(need.isMissing)(need.title("access to the console's page"), () =
     expect(await faults(page)).toEqual([]);
   });
 
-  it('is one stop for Tab where a table scrolls, and none where it fits', async () => {
+  it('makes a table a tab stop only while it scrolls', async () => {
     const { demo, page } = await kit.open({}, { viewport: PHONE });
     await page.goto(`${demo.url}/#/live`);
-    const groups = page.getByRole('group', { name: 'Groups, scrolls' });
+    const groups = page.getByRole('group', { name: 'Groups, scrollable' });
     await groups.focus();
     await page.keyboard.press('ArrowRight');
     await expect.poll(() => groups.evaluate((element) => element.scrollLeft)).toBeGreaterThan(0);
@@ -131,7 +131,7 @@ describe.skipIf(need.isMissing)(need.title("access to the console's page"), () =
     await expect.poll(() => groups.count()).toBe(0);
   });
 
-  it('keeps what colours say where the user has colours of their own, and moves nothing for who wants that', async () => {
+  it('supports forced colors and reduced motion', async () => {
     const { demo, page } = await kit.open({}, { forcedColors: 'active' });
     await page.goto(`${demo.url}/#/live`);
     await page.locator('.bar-fill').first().waitFor();
@@ -140,10 +140,10 @@ describe.skipIf(need.isMissing)(need.title("access to the console's page"), () =
     expect(await style('.bar.bad .bar-fill', 'backgroundColor')).not.toBe(await style('.bar', 'backgroundColor'));
     expect(await style('.chip', 'borderTopWidth')).not.toBe('0px');
     expect(await style('[role=tab][aria-selected=true]', 'outlineStyle')).toBe('solid');
-    expect(await style('.bar-fill', 'transitionDuration'), 'less motion').toBe('0s');
+    expect(await style('.bar-fill', 'transitionDuration'), 'reduced motion').toBe('0s');
   });
 
-  it('prints a report: black on white, whole tables, nothing to press', async () => {
+  it('prints a report in black on white, with complete tables and no buttons', async () => {
     const { demo, page } = await kit.open({ nodes: 20 }, { colorScheme: 'dark' });
     await page.goto(`${demo.url}/#/runs/2026-11-27T08-00-00-rush-hour`);
     await page.locator('#run-files').waitFor();

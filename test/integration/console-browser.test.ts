@@ -1,6 +1,5 @@
-// The console in a real browser with a real swarm behind it: a person's whole way from a scenario with a mistake to the
-// report of its run, with the keyboard alone; two people who watch while a node dies; and a console that is restarted
-// under an open page. No word of the browser's console is about the page's policy.
+// End-to-end tests of the console in a real browser with a real swarm: from an invalid scenario to the report by
+// keyboard only, two viewers while a node dies, and a console restart under an open page. No CSP violation may occur.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import type { Browser, BrowserContext, Page } from 'playwright-core';
@@ -18,11 +17,11 @@ const complaints: string[] = [];
 
 async function console_(port = '0'): Promise<{ ran: Ran; links: readonly string[] }> {
   const ran = kit.start('console', '--listen', port, '--share');
-  await until('there are links', () => ran.out().split('\n').length > 2, PATIENCE_MS);
+  await until('the links are printed', () => ran.out().split('\n').length > 2, PATIENCE_MS);
   return { ran, links: ran.out().split('\n') };
 }
 
-/** A browser of its own: nobody else's cookies. */
+/** Opens the link in a separate browser context with its own cookies. */
 async function visitor(link = ''): Promise<{ page: Page; context: BrowserContext }> {
   const context = await browser.newContext({ viewport: { width: 1280, height: 1600 }, reducedMotion: 'reduce' });
   const page = await context.newPage();
@@ -35,7 +34,7 @@ async function visitor(link = ''): Promise<{ page: Page; context: BrowserContext
   return { page, context };
 }
 
-/** Presses Tab until what has the focus is named so: how somebody without a mouse gets there. */
+/** Presses Tab until the focused element has this name. */
 async function tabTo(page: Page, name: string): Promise<void> {
   for (let presses = 0; presses < 80; presses++) {
     await page.keyboard.press('Tab');
@@ -44,10 +43,10 @@ async function tabTo(page: Page, name: string): Promise<void> {
     );
     if (found === name) return;
   }
-  throw new Error(`no Tab leads to ${name}`);
+  throw new Error(`Tab does not reach ${name}`);
 }
 
-/** The line of some chart has points, and there is a heat map. */
+/** Waits until a chart has points and a heat map is shown. */
 async function chartsAreDrawn(page: Page): Promise<void> {
   const chart = page.locator('.chart', { hasText: 'Endpoints' }).first();
   await chart.locator('summary').click();
@@ -72,10 +71,10 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     expect(complaints).toEqual([]);
   });
 
-  it('leads from a scenario with a mistake to the report of its run, by keyboard, and shows that run again after a reload', {
+  it('goes from an invalid scenario to the report by keyboard, and shows the run again after a reload', {
     timeout: PATIENCE_MS * 2,
   }, async () => {
-    // As long as it takes to tab to a node and see its log, on a slow machine too.
+    // Long enough to tab to a node and open its log on a slow machine.
     kit.scenario('mine', { holdS: 15 });
     const { ran, links } = await console_();
     const { page, context } = await visitor(links[0]);
@@ -83,10 +82,10 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     await page.locator('.cm-content').focus();
     await page.keyboard.press('Control+Home');
     await page.keyboard.type('nane: mine\n');
-    await page.getByRole('list', { name: 'Problems of the scenario' }).getByText('line 1').waitFor();
+    await page.getByRole('list', { name: 'Scenario problems' }).getByText('line 1').waitFor();
     const start = page.getByRole('button', { name: 'Start the run' });
     expect(await start.isDisabled()).toBe(true);
-    // More than was typed: what was there first stays.
+    // Undo more than was typed. The original text must remain.
     for (let presses = 0; presses < 10; presses++) await page.keyboard.press('Control+z');
     await expect.poll(() => start.isEnabled(), { timeout: PATIENCE_MS }).toBe(true);
     await page.locator('h1').click();
@@ -98,7 +97,7 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     await page.keyboard.press('Enter');
     await page.getByRole('list', { name: 'Log of node-1, newest first' }).getByRole('listitem').first().waitFor();
     await page.getByText('The run is over:').waitFor();
-    await page.getByText('nothing more is asked for').waitFor();
+    await page.getByText('the log is no longer updated').waitFor();
     await page
       .getByRole('contentinfo')
       .getByText(/· swarm \w+ ·/)
@@ -114,7 +113,7 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
     await context.close();
     ran.child.kill('SIGINT');
     await ran.ended;
-    // Somebody who was not there, with a console that was not there: the last report is what one comes for.
+    // A new user of a new console sees the last report first.
     const later = await console_();
     const { page: fresh, context: his } = await visitor(`${later.links[0]}`);
     await showsEndedRun(fresh);
@@ -124,7 +123,7 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
   });
 
   it.skipIf(long.isMissing)(
-    long.title('shows two people the death of a node, and comes back to a console that was restarted'),
+    long.title('shows the loss of a node to two viewers, and reconnects to a restarted console'),
     { timeout: PATIENCE_MS * 2 },
     async () => {
       kit.scenario('mine', { holdS: 90 });
@@ -136,14 +135,16 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
       const { page: other } = await visitor(first.links[1]);
       await page.getByRole('tab', { name: 'Catapult' }).click();
       await page.getByText('<img src=x').first().waitFor();
-      expect(await page.locator('#app img').count(), 'names are text').toBe(0);
+      expect(await page.locator('#app img').count(), 'names are rendered as text').toBe(0);
       await page.getByRole('button', { name: /mine/ }).click();
       await page.getByLabel('Nodes').fill('2');
       await page.getByRole('button', { name: 'Start the run' }).click();
-      await expect.poll(() => other.title(), { message: 'nobody chose a part here', timeout: PATIENCE_MS }).toBe('forming · quilt-swarm');
+      await expect
+        .poll(() => other.title(), { message: 'this viewer has not selected a tab', timeout: PATIENCE_MS })
+        .toBe('forming · quilt-swarm');
       expect(await other.getByRole('tab', { name: 'Scoreboard' }).getAttribute('aria-selected')).toBe('true');
       for (const watcher of [page, other]) await watcher.getByText('of 12 planned').waitFor();
-      expect(await other.getByRole('button', { name: 'Pause' }).count(), 'who only reads cannot steer').toBe(0);
+      expect(await other.getByRole('button', { name: 'Pause' }).count(), 'a read-only session has no controls').toBe(0);
       process.kill(kit.pidOf(nodeFolder(kit.runFolder(), 1)), 'SIGKILL');
       for (const watcher of [page, other]) await watcher.locator('.nodes tr', { hasText: 'node-1' }).getByText('lost').waitFor();
 
@@ -151,7 +152,7 @@ describe.skipIf(need.isMissing)(need.title('the console in Chromium, with a swar
       first.ran.child.kill('SIGINT');
       await first.ran.ended;
       await page.getByRole('alert').filter({ hasText: 'lost' }).waitFor();
-      expect(await page.getByRole('timer').count(), 'what was known stays').toBe(1);
+      expect(await page.getByRole('timer').count(), 'the last known data stays visible').toBe(1);
       const run = kit.runFolder();
       const second = kit.start('console', run, '--listen', port);
       await until('it listens again', () => second.out().includes('\n'), PATIENCE_MS);

@@ -1,5 +1,5 @@
-// A launch from the page, in a real browser and on real machines of the local cloud: chosen, agreed to, told as it is
-// made, watched to its end, and made once more with one press from the list of runs.
+// Tests a launch from the page in a real browser on the local cloud: selection, confirmation, progress, the run to its
+// end, and a repeat from the run list.
 
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
@@ -40,47 +40,47 @@ describe.skipIf(need.isMissing)(need.title('a launch from the page'), () => {
   });
 
   it.skipIf(long.isMissing)(
-    long.title('is agreed to, told, watched, over, and made again with one press, and stopped'),
+    long.title('is confirmed, shows progress, runs to its end, and is repeated and stopped'),
     { timeout: PATIENCE_MS * 2 },
     async () => {
       kit.scenario('mine', { holdS: 2 });
       const console_ = kit.start('console', '--listen', '0');
-      await until('there is a link', () => console_.out().includes('\n'), PATIENCE_MS);
+      await until('the link is printed', () => console_.out().includes('\n'), PATIENCE_MS);
       const page = await visit(console_.out().split('\n')[0] ?? '');
       await page.getByRole('button', { name: 'Clouds' }).click();
       const rows = page.locator('.placement');
       await rows.first().getByLabel('Region').fill('eu');
-      await page.getByRole('button', { name: 'More machines' }).click();
+      await page.getByRole('button', { name: 'Add instances' }).click();
       await rows.nth(1).getByLabel('Region').fill('us');
       await page.locator('#plan').getByText('local us 1').waitFor();
       await page.getByRole('button', { name: 'Launch…' }).click();
       const dialog = page.getByRole('dialog');
-      await dialog.getByText('Nobody is paid for these machines.').waitFor();
+      await dialog.getByText('These machines cost nothing.').waitFor();
       await dialog.getByRole('button', { name: 'Launch', exact: true }).click();
 
       const card = page.getByRole('region', { name: 'Launch' });
       const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1 --yes';
       await card.getByText(command, { exact: true }).waitFor();
-      await card.getByText('launching 2 machines: local eu 1, local us 1').waitFor();
+      await card.getByText('launching 2 instances: local eu 1, local us 1').waitFor();
       await page.getByRole('timer').waitFor();
       await page.getByText('The run is over').waitFor();
-      await card.getByText('all 2 machines have ended').waitFor();
+      await card.getByText('all 2 instances have terminated').waitFor();
       expect(await card.locator('.chip').textContent()).toBe('over');
 
       await page.getByRole('tab', { name: 'Runs' }).click();
       await page.getByRole('button', { name: /^Run .* again$/ }).click();
       await dialog.getByText(command, { exact: true }).waitFor();
       await dialog.getByRole('button', { name: 'Launch', exact: true }).click();
-      await card.getByText('at work').waitFor();
-      await card.getByText('launching 2 machines: local eu 1, local us 1').waitFor();
-      // Either the card's own, or that of the run which is forming.
+      await card.getByText('in progress').waitFor();
+      await card.getByText('launching 2 instances: local eu 1, local us 1').waitFor();
+      // The stop button belongs either to the card or to the forming run.
       await page
         .getByRole('button', { name: /^(Stop…|Drain and stop…)$/ })
         .first()
         .click();
       await dialog.getByRole('button', { name: /^(Stop|Drain and stop)$/ }).click();
       await card.getByText(/^(stopped|over)$/).waitFor();
-      await until('nothing is left', () => readdirSync(join(kit.folder, '.quilt', 'launches')).length === 0);
+      await until('no launch remains', () => readdirSync(join(kit.folder, '.quilt', 'launches')).length === 0);
       console_.child.kill('SIGINT');
       expect(await console_.ended).toBe(0);
     },

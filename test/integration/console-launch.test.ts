@@ -1,6 +1,5 @@
-// Catapult on machines of the local cloud, over the API as the page uses it: what a launch would cost and why it would
-// be refused, one that is watched from its first words to its end, one that comes to nothing, and past runs once more;
-// and links that only read.
+// Tests Catapult's launch API on the local cloud: cost and problems, a launch from start to end, a failed launch,
+// repeated runs, and read-only links.
 
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -61,7 +60,7 @@ const machines = (on: readonly string[], more: object = {}) => ({
 async function plan(rented: object): Promise<Extract<PlanView, { ok: true }>> {
   const text = readFileSync(join(kit.folder, 'mine.yaml'), 'utf8');
   const view = await json<PlanView>('plan', { path: 'mine.yaml', text, variables: {}, nodes: 1, machines: rented });
-  if (!view.ok) throw new Error('the scenario is wrong');
+  if (!view.ok) throw new Error('the scenario is invalid');
   return view;
 }
 
@@ -70,14 +69,14 @@ beforeAll(async () => {
   Object.assign(kit.environment, {
     QUILT_LOCAL_MACHINES: join(kit.folder, 'machines'),
     QUILT_SSH_HOSTS: join(kit.folder, 'no-hosts.yaml'),
-    // Credentials of nobody, and a vendor that is not there: what should not be asked cannot be answered.
+    // Fake credentials and an unreachable endpoint, so that no request can reach AWS.
     AWS_ACCESS_KEY_ID: 'nobody',
     AWS_SECRET_ACCESS_KEY: 'nothing',
     AWS_ENDPOINT_URL: 'http://127.0.0.1:9',
   });
   kit.scenario('mine', { holdS: 3 });
   console_ = kit.start('console', '--listen', '0');
-  await until('there is a link', () => console_.out().includes('\n'), PATIENCE_MS);
+  await until('the link is printed', () => console_.out().includes('\n'), PATIENCE_MS);
   const [link = ''] = console_.out().split('\n');
   origin = new URL(link).origin;
   operator = await login(new URL(link).hash.slice(1));
@@ -90,7 +89,7 @@ afterAll(async () => {
 });
 
 describe('before a launch', () => {
-  it('the clouds of the registry are there, with what stands in the way', async () => {
+  it('lists the registered providers with their problems', async () => {
     const rows = await json<CloudRow[]>('clouds');
     expect(rows.map(({ name }) => name)).toEqual(['local', 'aws', 'gce', 'openstack', 'rackspace', 'ssh']);
     expect(rows[0]).toMatchObject({ problem: null, hasSpot: false, regions: [] });
@@ -98,7 +97,7 @@ describe('before a launch', () => {
     expect(rows.find(({ name }) => name === 'ssh')?.problem).toMatchObject({ code: 'QUILT_SSH_HOSTS', hint: expect.any(String) });
   });
 
-  it('the plan shows what the command shows: load by machine, cost by vendor', async () => {
+  it('plans like the command: load by instance and cost by provider', async () => {
     const on = ['aws:us-east-1:c7i.large=2', 'gce:us-central1:e2-standard-2=1', 'local:eu:c1=1'];
     const view = await plan(machines(on));
     const words = on.flatMap((word) => ['--on', word]);
@@ -121,12 +120,12 @@ describe('before a launch', () => {
     );
   });
 
-  it('the cheapest mix is the one that the command chooses', async () => {
+  it('selects the same cheapest mix as the command', async () => {
     const places = ['aws:us-east-1', 'gce:us-central1'];
     const view = await plan(machines([], { mix: places }));
     const told = (await kit.run('plan', 'mine.yaml', ...places.flatMap((place) => ['--mix', place]))).out();
     expect(view.machines?.on.length).toBeGreaterThan(0);
-    expect(told).toContain(`machines    ${view.machines?.on.map((word) => `--on ${word}`).join(' ')}\n`);
+    expect(told).toContain(`instances   ${view.machines?.on.map((word) => `--on ${word}`).join(' ')}\n`);
     expect(view.start).toBe('quilt-swarm launch mine.yaml --mix aws:us-east-1 --mix gce:us-central1');
   });
 
@@ -138,7 +137,7 @@ describe('before a launch', () => {
     [machines(['aws:us-east-1:c7i.large=100'], { maxCostUsd: 0.01 }), 'QUILT_COST_OVER'],
     [machines(['aws:us-east-1:no-such.type=1'], { maxCostUsd: 1 }), 'QUILT_PRICE_MISSING'],
     [machines([], { mix: ['aws:atlantis'] }), 'QUILT_MIX_NONE'],
-  ])('what would be refused is told, and cannot be started: %j', async (rented, code) => {
+  ])('reports the problem of a launch and does not start it: %j', async (rented, code) => {
     expect((await plan(rented)).machines?.problems).toContainEqual(expect.objectContaining({ code }));
     const answer = await ask('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: rented, agreedUsd: 1e6 });
     expect(answer).toMatchObject({ status: 409 });
@@ -152,7 +151,7 @@ describe('before a launch', () => {
     machines([], { host: '-x' }),
     machines([], { maxCostUsd: -1 }),
     machines([], { spotSharePercent: 101 }),
-  ])('machines that nobody can read are refused: %j', async (rented) => {
+  ])('rejects a malformed instance specification: %j', async (rented) => {
     const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: rented };
     expect(await ask('runs', body)).toMatchObject({ status: 400 });
     expect(await ask('plan', { ...body, text: 'x' })).toMatchObject({ status: 400 });
@@ -162,7 +161,7 @@ describe('before a launch', () => {
 describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
   const rented = machines(['local:eu:c1=1', 'local:us:c1=1']);
 
-  it('is told from its first words, watched, steered group by group, and over', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('reports its output, is watched, is scaled by group, and ends', { timeout: PATIENCE_MS * 2 }, async () => {
     kit.scenario('mine', { holdS: 25 });
     const begun = await ask('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: rented, agreedUsd: 0 });
     const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1 --yes';
@@ -172,12 +171,12 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
       value: { code: 'QUILT_CONSOLE_BUSY' },
     });
     await until(
-      'it says what it does',
-      () => started()?.said.some((line) => line.startsWith('launching 2 machines')) === true,
+      'the launch reports progress',
+      () => started()?.said.some((line) => line.startsWith('launching 2 instances')) === true,
       PATIENCE_MS,
     );
     expect(started()).toMatchObject({ verb: 'launch', command, isRunning: true, exitCode: null, hasFailed: false });
-    await until('all load is on', () => state()?.board.endpointsActive === 12, PATIENCE_MS);
+    await until('the full load is running', () => state()?.board.endpointsActive === 12, PATIENCE_MS);
     expect(
       state()
         ?.nodes.map(({ labels }) => labels.region)
@@ -187,7 +186,7 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
 
     const scaled = await ask('orders', { order: 'scale', group: 'callers', factor: 0.5 });
     expect(scaled.value).toEqual({ command: expect.stringMatching(/^quilt-swarm scale callers 0\.5 runs\//) });
-    await until('half of it is off', () => state()?.board.endpointsActive === 6, PATIENCE_MS);
+    await until('the load is halved', () => state()?.board.endpointsActive === 6, PATIENCE_MS);
     await json('orders', { order: 'scale', group: 'callers', factor: 0 });
     await until('it is paused', () => state()?.factors[0]?.factor === 0, PATIENCE_MS);
     expect(state()?.factors).toEqual([{ group: 'callers', factor: 0, resumeFactor: 0.5 }]);
@@ -197,12 +196,12 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
     });
 
     await json('orders', { order: 'stop', mode: 'drain' });
-    await until('it is over', () => started()?.isRunning === false, PATIENCE_MS);
-    expect(started()).toMatchObject({ hasFailed: false, exitCode: 105, said: expect.arrayContaining(['all 2 machines have ended']) });
+    await until('the launch has ended', () => started()?.isRunning === false, PATIENCE_MS);
+    expect(started()).toMatchObject({ hasFailed: false, exitCode: 105, said: expect.arrayContaining(['all 2 instances have terminated']) });
     expect(messages.some((message) => message.type === 'report')).toBe(true);
   });
 
-  it('is started again from the list, as it is now, and is stopped before it has a run', { timeout: PATIENCE_MS }, async () => {
+  it('is repeated with the current scenario, and stopped before it has a run', { timeout: PATIENCE_MS }, async () => {
     const [row] = await json<RunRow[]>('runs');
     const command = 'quilt-swarm launch mine.yaml --on local:eu:c1=1 --on local:us:c1=1';
     expect(row?.isKept).toBe(true);
@@ -211,29 +210,29 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
     expect(view).toMatchObject({ command, isChanged: true, more: [], problems: [], cost: { totalUsd: 0 } });
     expect(view.request).toEqual({ path: 'mine.yaml', variables: {}, nodes: 2, machines: rented });
     expect(await ask(`runs/${row?.id}/again`, {})).toEqual({ status: 200, value: { command: `${command} --yes` } });
-    await until('it is at work', () => started()?.isRunning === true, PATIENCE_MS);
+    await until('the launch is running', () => started()?.isRunning === true, PATIENCE_MS);
     const stopped = await json<{ command: string }>('orders', { order: 'stop', mode: 'drain' });
     expect(stopped.command).toMatch(/^(kill -INT \d+|quilt-swarm stop runs\/.*)$/);
-    await until('it is gone', () => started()?.isRunning === false, PATIENCE_MS);
+    await until('the launch has ended', () => started()?.isRunning === false, PATIENCE_MS);
   });
 
-  it('that comes to nothing says why', { timeout: PATIENCE_MS }, async () => {
-    // Only the vendor knows its machine types.
+  it('reports the reason when it fails', { timeout: PATIENCE_MS }, async () => {
+    // Only the provider can validate its instance types.
     const answer = await ask('runs', { path: 'mine.yaml', variables: {}, nodes: 1, machines: machines(['local:eu:m5.large=1']) });
     expect(answer.status).toBe(200);
     await until('it failed', () => started()?.hasFailed === true && started()?.command.includes('m5.large') === true, PATIENCE_MS);
     expect(started()).toMatchObject({
       exitCode: 104,
       run: null,
-      said: expect.arrayContaining([expect.stringContaining("no machine type 'm5.large'")]),
+      said: expect.arrayContaining([expect.stringContaining("no instance type 'm5.large'")]),
     });
-    await until('the page knows', () => messages.at(-1)?.type === 'away');
+    await until('the page is notified', () => messages.at(-1)?.type === 'away');
   });
 
   it.each([
-    ['half of it', 0.5],
+    ['half of the cost', 0.5],
     ['nothing', Number.NaN],
-  ])('that costs more than was agreed to is refused: %s', async (_what, share) => {
+  ])('is rejected if it costs more than was accepted: %s', async (_what, share) => {
     const dear = machines(['aws:us-east-1:c7i.large=10'], { host: '203.0.113.7' });
     const { cost, problems } = (await plan(dear)).machines ?? {};
     expect(problems).toEqual([]);
@@ -243,8 +242,8 @@ describe.skipIf(curl.isMissing)(curl.title('a launch'), () => {
   });
 });
 
-describe('a run of the terminal', () => {
-  it('is started again with all its words, once it was looked at', { timeout: PATIENCE_MS * 2 }, async () => {
+describe('a run started from a terminal', () => {
+  it('is repeated with all its arguments', { timeout: PATIENCE_MS * 2 }, async () => {
     const text = readFileSync(kit.scenario('small', { holdS: 1 }), 'utf8');
     const scenario = text.replace('endpoints: 12', 'endpoints: ${vars.callers}').replace('groups:', 'variables: { callers: 12 }\ngroups:');
     writeFileSync(join(kit.folder, 'small.yaml'), scenario);
@@ -270,7 +269,7 @@ describe('a run of the terminal', () => {
     writeFileSync(join(kit.folder, 'small.yaml'), scenario);
     expect(await json(`runs/${row?.id}/again`, {})).toEqual({ command });
     const newest = async (): Promise<RunRow | undefined> => (await json<RunRow[]>('runs'))[0];
-    await until('it is there and over', async () => (await newest())?.id !== row?.id && (await newest())?.exitCode === 0, PATIENCE_MS);
+    await until('the new run has passed', async () => (await newest())?.id !== row?.id && (await newest())?.exitCode === 0, PATIENCE_MS);
     const [again] = await json<RunRow[]>('runs');
     expect(again).toMatchObject({ exitCode: 0, isKept: true });
     expect(await json(`runs/${again?.id}/summary`)).toMatchObject({
@@ -283,7 +282,7 @@ describe('a run of the terminal', () => {
   });
 });
 
-it('hands out links that only read', async () => {
+it('creates read-only links', async () => {
   const { link, command } = await json<ShareView>('share', {});
   expect([command, new URL(link).origin]).toEqual(['quilt-swarm console --share', origin]);
   const reader = await login(new URL(link).hash.slice(1));
@@ -296,25 +295,25 @@ it('hands out links that only read', async () => {
 });
 
 it.skipIf(long.isMissing || curl.isMissing)(
-  long.title(curl.title('a launch goes on when its console is killed')),
+  long.title(curl.title('a launch continues when its console is killed')),
   { timeout: PATIENCE_MS },
   async () => {
     kit.scenario('mine', { holdS: 1 });
-    await until('nothing runs', () => started()?.isRunning !== true, PATIENCE_MS);
+    await until('no process is running', () => started()?.isRunning !== true, PATIENCE_MS);
     const before = existsSync(join(kit.folder, 'runs')) ? kit.runFolder() : '';
     const body = { path: 'mine.yaml', variables: {}, nodes: 1, machines: machines(['local:eu:c1=1']) };
     expect(await ask('runs', body)).toMatchObject({ status: 200 });
     await until(
-      'machines are made',
+      'instances are launching',
       () => started()?.isRunning === true && started()?.said.some((line) => line.startsWith('launching')) === true,
       PATIENCE_MS,
     );
     console_.child.kill('SIGKILL');
     await console_.ended;
-    // Its words have nobody to go to, which is nothing to it.
-    await until('it is over', () => kit.runFolder() !== before && existsSync(join(kit.runFolder(), 'summary.json')), PATIENCE_MS);
+    // The launch must survive although no process reads its output.
+    await until('the run has ended', () => kit.runFolder() !== before && existsSync(join(kit.runFolder(), 'summary.json')), PATIENCE_MS);
     const summary = summaryIn(kit.runFolder());
     expectPassed(JSON.parse(summary).verdict.exitCode, summary);
-    await until('nothing is left', () => readdirSync(join(kit.folder, '.quilt', 'launches')).length === 0, PATIENCE_MS);
+    await until('no launch remains', () => readdirSync(join(kit.folder, '.quilt', 'launches')).length === 0, PATIENCE_MS);
   },
 );

@@ -1,5 +1,5 @@
-// What comes into the console's folder without being typed there: a scenario for an address, files that somebody drops.
-// Every answer is held to the API's description; nothing is ever written over, and nothing beside the folder.
+// Tests adding files to the console's folder: a scenario for a URL, and uploads. Every response is validated against
+// the OpenAPI document. No file may be overwritten or written outside the folder.
 
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -46,14 +46,14 @@ describe('a scenario for an address', () => {
   });
 
   it.each([
-    ['my-service.example:80/x', 'begin with http://', 'perhaps http://my-service.example:80/x'],
+    ['my-service.example:80/x', 'begin with http://', 'did you mean http://my-service.example:80/x?'],
     ['ftp://my-service.example', 'begin with http://', 'such as'],
-    ['http:///x', 'names no host', 'such as'],
-    ['sip:', 'names no host', 'such as sip:'],
-    ['h323:', 'names no host', 'such as h323:'],
-    ['http://a b', 'no blanks', 'such as'],
-    ['http://127.0.0.1:99999/', 'names no host', 'such as'],
-  ])('is not made of what is none: %s', async (address, message, hint) => {
+    ['http:///x', 'has no host', 'such as'],
+    ['sip:', 'has no host', 'such as sip:'],
+    ['h323:', 'has no host', 'such as h323:'],
+    ['http://a b', 'must not contain spaces', 'such as'],
+    ['http://127.0.0.1:99999/', 'has no host', 'such as'],
+  ])('is not created for an invalid address: %s', async (address, message, hint) => {
     const { status, body } = await make(address);
     expect([status, body]).toEqual([
       400,
@@ -62,7 +62,7 @@ describe('a scenario for an address', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it('takes no name that is taken, and none outside', async () => {
+  it('rejects a name that is taken or outside the folder', async () => {
     writeFileSync(join(folder, 'a.yaml'), 'theirs');
     symlinkSync(join(place, 'far.yaml'), join(folder, 'link.yaml'));
     const address = 'http://127.0.0.1/';
@@ -74,17 +74,17 @@ describe('a scenario for an address', () => {
   });
 });
 
-describe('a file', () => {
+describe('an uploaded file', () => {
   const scenario = 'name: x\ngroups: {}\n';
 
-  it('that is a scenario is added, beside another of its name', async () => {
+  it('that is a scenario gets a number if its name is taken', async () => {
     writeFileSync(join(folder, 'x.yaml'), 'theirs');
     expect(await take('x.yaml', scenario)).toMatchObject({ status: 200, body: { path: 'x-2.yaml', files: ['x-2.yaml'] } });
     expect((await take('x.yaml', scenario)).body, 'the same again').toMatchObject({ path: 'x-2.yaml' });
     expect([read('x.yaml'), read('x-2.yaml'), readdirSync(folder).length]).toEqual(['theirs', scenario, 2]);
   });
 
-  it('that is a table is added as it is, with how a scenario has it', async () => {
+  it('that is a table is added unchanged, with a note on how to use it', async () => {
     const { status, body } = await take('my people.csv', 'user;First Name\nann;Änn\n');
     expect([status, body.path, body.files]).toEqual([200, null, ['my-people.csv']]);
     expect((body.notes as string[])[0]).toContain('${data.user}, ${data.First_Name}');
@@ -97,15 +97,15 @@ describe('a file', () => {
     ['-rf.yaml', 'rf.yaml'],
     [`${'n'.repeat(200)}.yaml`, `${'n'.repeat(80)}.yaml`],
     ['a\n$(b).yaml', 'a-b-.yaml'],
-  ])('has a name that is safe here: %j', async (name, kept) => {
+  ])('gets a safe name: %j', async (name, kept) => {
     expect((await take(name, scenario)).body.files).toEqual([kept]);
     expect([readdirSync(folder), readdirSync(place)]).toEqual([[kept], ['mine']]);
   });
 
-  it('of no known tool, or no text, is refused in words', async () => {
+  it('of an unknown format, or binary, is rejected with a reason', async () => {
     expect(await take('notes.txt', 'dear diary')).toMatchObject({
       status: 409,
-      body: { code: 'QUILT_IMPORT', hint: expect.stringContaining('known are') },
+      body: { code: 'QUILT_IMPORT', hint: expect.stringContaining('supported formats') },
     });
     expect(await take('a.png', Buffer.from('89504e470d0a1a0a', 'hex'))).toMatchObject({
       status: 409,
@@ -114,7 +114,7 @@ describe('a file', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it('that is too large is refused', async () => {
+  it('that is too large is rejected', async () => {
     expect((await take('a.har', Buffer.alloc(FILE_BYTES_MAX + 100_000))).status).toBe(413);
     expect((await take('a.har', Buffer.alloc(FILE_BYTES_MAX + 3))).status).toBe(400);
   });
@@ -123,7 +123,7 @@ describe('a file', () => {
 describe("another tool's file", () => {
   const curl = `curl 'http://127.0.0.1:8080/api' \\\n  -b 'sid=1' --data-raw '{"a":1}'`;
 
-  it('becomes a scenario, with what could not be carried over', async () => {
+  it('becomes a scenario, with notes on what was not imported', async () => {
     const { status, body } = await take('my visit.txt', curl);
     expect([status, body]).toMatchObject([
       200,
@@ -133,15 +133,15 @@ describe("another tool's file", () => {
     expect((await take('my visit.txt', curl.replace('sid=1', 'sid=2'))).body.path).toBe('my-visit-2.yaml');
   });
 
-  it('that was pasted has the name and the load that were asked for', async () => {
+  it('that was pasted gets the requested name and load', async () => {
     const more = { name: undefined, path: 'a.yaml', total: { endpoints: 7, forMs: 60_000 } };
     expect(await take('', curl, more)).toMatchObject({ status: 200, body: { path: 'a.yaml', files: ['a.yaml'], command: null } });
     const { body } = await lab.ask('POST', '/api/v1/plan', { body: { path: 'a.yaml', text: read('a.yaml') } });
     expect(body).toMatchObject({ ok: true, total: { endpoints: 7, forMs: 60_000 } });
-    expect(await take('', curl, more), 'and is written over nothing').toMatchObject({ status: 409, body: { key: 'body.path' } });
+    expect(await take('', curl, more), 'no file is overwritten').toMatchObject({ status: 409, body: { key: 'body.path' } });
   });
 
-  it('stays beside the scenario that needs it', async () => {
+  it('is stored next to the scenario that needs it', async () => {
     const call = readFileSync(new URL('../support/sipp/uac-call.xml', import.meta.url), 'utf8');
     writeFileSync(join(folder, 'uac-call.xml'), 'theirs');
     expect((await take('uac-call.xml', call)).body).toMatchObject({ path: 'uac-call.yaml', files: ['uac-call.yaml', 'uac-call-2.xml'] });
@@ -159,13 +159,13 @@ describe("another tool's file", () => {
   });
 });
 
-describe('the load as a whole', () => {
+describe('the total load override', () => {
   const text =
     'name: x\ntargets: { a: http://127.0.0.1 }\ngroups:\n  a: { type: http, load: { endpoints: 2, shape: [{ step: 100%, for: 10s }] }, behavior: { requests: [{ url: "${targets.a}" }] } }\n';
   const plan = async (total: object, written = text) =>
     (await lab.ask('POST', '/api/v1/plan', { body: { path: 'a.yaml', text: written, nodes: 1, total } })).body as unknown as PlanView;
 
-  it('changes the plan, and the commands have it', async () => {
+  it('changes the plan and appears in the commands', async () => {
     expect(await plan({})).toMatchObject({ ok: true, activeMax: 2, total: { endpoints: 2, rate: null, forMs: 10_000 } });
     const view = await plan({ endpoints: 7, forMs: 90_000 });
     expect(view).toMatchObject({ ok: true, activeMax: 7, total: { endpoints: 7, forMs: 90_000 } });
@@ -173,7 +173,7 @@ describe('the load as a whole', () => {
     expect(view.ok && view.start).toBe('quilt-swarm run a.yaml -n 1 --users 7 --for 1m30s');
   });
 
-  it('that does not fit is a problem without a line that nobody wrote', async () => {
+  it('that does not apply is a problem without a line number', async () => {
     const view = await plan({ rate: 3 });
     expect(view.ok ? null : view.problems).toEqual([expect.objectContaining({ code: 'QUILT_TOTAL', line: null })]);
   });

@@ -36,7 +36,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     const { page } = await open({}, '#/live');
     await page.getByRole('timer').waitFor();
     expect(await page.locator('.overview .chip').first().textContent()).toBe('running');
-    for (const title of ['Groups', 'Thresholds', 'Shards (36)', 'By place', 'Events', 'Nodes (12)'])
+    for (const title of ['Groups', 'Thresholds', 'Shards (36)', 'By location', 'Events', 'Nodes (12)'])
       expect(await page.getByRole('heading', { name: title, exact: true }).count(), title).toBe(1);
     await expect.poll(() => page.locator('.chart canvas').count()).toBeGreaterThanOrEqual(8);
     const summary = page.locator('.chart', { hasText: 'Endpoints' }).first().locator('summary');
@@ -104,18 +104,18 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
 
   it('shows annotations with a legend and a table, and heat maps of one group or all groups', async () => {
     const { page } = await open({ hours: 0.1 }, '#/live');
-    await page.getByRole('list', { name: 'Marks over the charts' }).getByText('Loss').waitFor();
-    const names = await page.getByRole('list', { name: 'Marks over the charts' }).getByRole('listitem').allTextContents();
-    expect(names).toEqual(['Election', 'Loss', 'Move', 'Fault', 'Threshold', 'Order', 'Leave']);
+    await page.getByRole('list', { name: 'Chart annotations' }).getByText('Loss').waitFor();
+    const names = await page.getByRole('list', { name: 'Chart annotations' }).getByRole('listitem').allTextContents();
+    expect(names).toEqual(['Election', 'Loss', 'Move', 'Fault', 'Threshold', 'Scale', 'Leave']);
     await page.getByText('Table of annotations').click();
     const loss = page.locator('.marks').getByRole('row', { name: /^Loss/ });
     await loss.waitFor();
     expect((await loss.getByRole('cell').allTextContents()).slice(0, 3)).toEqual(['02:52', '03:04', '12.1 s']);
     const group = page.locator('.charts .choice select').first();
     await group.selectOption('panels');
-    await page.getByText('panels; stronger = more').waitFor();
+    await page.getByText('panels; stronger color = more samples').waitFor();
     await group.selectOption('*');
-    await page.getByText('all groups; stronger = more').waitFor();
+    await page.getByText('all groups; stronger color = more samples').waitFor();
     await page.getByText('moved in the last minute').waitFor();
   });
 
@@ -203,14 +203,14 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     const { demo, page } = await open({}, '#/live');
     const button = (name: string) => page.getByRole('button', { name, exact: true });
     await button('Break dependency').click();
-    await button('Break it').click();
+    await button('Inject').click();
     await expect.poll(() => demo.orders.length).toBe(1);
     await button('Break…').click();
     await page.getByLabel('Fault type').selectOption('dependency');
-    await page.getByLabel('Hosts with the labels').fill('media');
-    await expect.poll(() => button('Break it').isDisabled()).toBe(true);
-    await page.getByLabel('Hosts with the labels').fill('role=media, zone=b');
-    await button('Break it').click();
+    await page.getByLabel('Host labels').fill('media');
+    await expect.poll(() => button('Inject').isDisabled()).toBe(true);
+    await page.getByLabel('Host labels').fill('role=media, zone=b');
+    await button('Inject').click();
     await expect.poll(() => demo.orders.length).toBe(2);
     await button('Heal all').click();
     await expect
@@ -254,17 +254,17 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     demo.tell({ ...away, isOver: false });
     await page
       .getByRole('alert')
-      .filter({ hasText: `does not answer since ${then}` })
+      .filter({ hasText: `has not responded since ${then}` })
       .getByText('nobody answers')
       .waitFor();
-    expect(await page.getByRole('region', { name: 'Steer the run' }).count(), 'the swarm may become reachable again').toBe(1);
+    expect(await page.getByRole('region', { name: 'Run controls' }).count(), 'the swarm may become reachable again').toBe(1);
     demo.tell({ ...away, isOver: true });
     await page
       .getByRole('alert')
       .filter({ hasText: 'exited before the report could be fetched' })
       .getByText('quilt-swarm report FOLDER')
       .waitFor();
-    expect(await page.getByRole('region', { name: 'Steer the run' }).count()).toBe(0);
+    expect(await page.getByRole('region', { name: 'Run controls' }).count()).toBe(0);
     demo.finish();
     demo.tell({ ...away, isOver: true });
     await page.getByRole('region', { name: 'End of the run' }).getByText(`the data below the report is from ${then}`).waitFor();
@@ -280,9 +280,9 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await page.getByText('read-only access').waitFor();
     await page.getByRole('timer').waitFor();
     expect(await page.getByRole('tab').allTextContents()).toEqual(['Scoreboard']);
-    expect(await page.getByRole('region', { name: 'Steer the run' }).count()).toBe(0);
+    expect(await page.getByRole('region', { name: 'Run controls' }).count()).toBe(0);
     expect(await page.getByRole('button', { name: /^(Break|Heal)/ }).count()).toBe(0);
-    await page.getByText('This link only reads').waitFor();
+    await page.getByText('This link is read-only').waitFor();
   });
 
   it('saves an edited scenario before it starts the run, then shows the run', async () => {
@@ -325,15 +325,15 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
       );
     await page.getByRole('button', { name: 'Start the run' }).click();
     await page.getByRole('alert').getByText('spike.yaml has changed').waitFor();
-    await page.getByRole('button', { name: 'Read it again' }).click();
+    await page.getByRole('button', { name: 'Reload' }).click();
     await page.locator('.cm-content').getByText('theirs').waitFor();
     expect(await page.getByRole('alert').count()).toBe(0);
     theirs = '"newer"';
     await page.locator('.cm-content').click();
     await page.keyboard.type('#');
     await page.getByRole('button', { name: 'Save', exact: true }).click();
-    await page.getByRole('button', { name: 'Write over it' }).click();
-    await page.getByText('Written to').waitFor();
+    await page.getByRole('button', { name: 'Overwrite' }).click();
+    await page.getByText('Saved to').waitFor();
     expect(kit.complaints(), 'one for each rejected request').toHaveLength(2);
   });
 
@@ -375,7 +375,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page in Chromium"), ()
     await content.click();
     await page.keyboard.press('Control+Home');
     await page.keyboard.type('broken: 1\n');
-    await page.getByRole('list', { name: 'Problems of the scenario' }).getByText('line 1').waitFor();
+    await page.getByRole('list', { name: 'Scenario problems' }).getByText('line 1').waitFor();
     await page.locator('.cm-lintRange-error').waitFor();
     expect(await page.getByRole('button', { name: 'Start the run' }).isDisabled()).toBe(true);
     await page.keyboard.type('thre');

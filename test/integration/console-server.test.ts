@@ -1,6 +1,5 @@
-// The console's server as browsers and scripts meet it: links that are good once, sessions that only read, requests
-// from other sites, hostile paths; and a person's way from a scenario with a mistake to a run that is watched second by
-// second, steered and over.
+// Tests the console server as browsers and scripts use it: one-time links, read-only sessions, cross-site requests and
+// path traversal, and a run from planning through watching and scaling to its end.
 
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -59,40 +58,40 @@ beforeAll(async () => {
   mkdirSync(join(kit.folder, 'scenarios'));
   symlinkSync('/etc/hostname', join(kit.folder, 'scenarios', 'link.yaml'));
   console_ = kit.start('console', '--listen', '0', '--share', '--token', '--operator-token');
-  await until('there are links and tokens', () => console_.out().split('\n').length > 4, PATIENCE_MS);
+  await until('the links and tokens are printed', () => console_.out().split('\n').length > 4, PATIENCE_MS);
   const [link = '', share = '', readerToken = '', operatorToken = ''] = console_.out().split('\n');
   tokens = { reader: readerToken, operator: operatorToken };
   origin = new URL(link).origin;
   const first = await login(new URL(link).hash.slice(1));
   expect(first.status).toBe(200);
   operator = first.cookie;
-  expect((await login(new URL(link).hash.slice(1))).status, 'a link is good once').toBe(401);
+  expect((await login(new URL(link).hash.slice(1))).status, 'an operator link is valid once').toBe(401);
   reader = (await login(new URL(share).hash.slice(1))).cookie;
-  expect((await login(new URL(share).hash.slice(1))).status, 'a link that reads is good again').toBe(200);
+  expect((await login(new URL(share).hash.slice(1))).status, 'a read-only link is reusable').toBe(200);
 }, PATIENCE_MS);
 afterAll(() => kit.close());
 
-describe('the door', () => {
-  it('gives a cookie that scripts cannot read and other sites do not send', async () => {
+describe('access control', () => {
+  it('sets an HttpOnly, SameSite=Strict cookie', async () => {
     const answer = await ask('/api/v1/login', { body: { code: new URL(console_.out().split('\n')[1] ?? '').hash.slice(1) } });
     expect(answer.headers.get('set-cookie')).toMatch(/; HttpOnly; SameSite=Strict/);
   });
 
   it.each(API.filter(({ role }) => role !== 'anybody').map(({ method, path }) => [method.toUpperCase(), path.replace(/\{\w+\}/, 'x')]))(
-    'is closed without a session: %s %s',
+    'requires a session: %s %s',
     async (method, path) => {
       expect((await ask(path, { method, ...(method === 'GET' ? {} : { body: {} }) })).status).toBe(401);
     },
   );
 
   it.each(API.filter(({ role }) => role === 'operator').map(({ method, path }) => [method.toUpperCase(), path]))(
-    'lets a reader change nothing: %s %s',
+    'forbids changes in a read-only session: %s %s',
     async (method, path) => {
       expect((await ask(path, { method, cookie: reader, ...(method === 'GET' ? {} : { body: {} }) })).status).toBe(403);
     },
   );
 
-  it('is closed to other sites in the same browser', async () => {
+  it('rejects cross-site requests', async () => {
     const evil = { origin: 'https://evil.example' };
     expect((await ask('/api/v1/orders', { cookie: operator, body: { order: 'stop', mode: 'now' }, headers: evil })).status).toBe(403);
     expect((await ask('/api/v1/session', { cookie: operator, headers: evil })).status).toBe(403);
@@ -106,7 +105,7 @@ describe('the door', () => {
     expect(code).toBe(403);
   });
 
-  it('runs nothing that is written into a page, and sends who is not logged in to the login', async () => {
+  it('forbids inline scripts, and redirects anonymous users to the login page', async () => {
     const page = await ask('/login');
     expect(page.headers.get('content-security-policy')).toContain("script-src 'self'; style-src 'self'");
     expect(await page.text()).not.toMatch(/<script>|onload=|style=/);
@@ -114,7 +113,7 @@ describe('the door', () => {
     expect([302, 503]).toContain(front.status);
   });
 
-  it('slows down who tries codes', async () => {
+  it('rate-limits login attempts', async () => {
     const codes: number[] = [];
     for (let tries = 0; tries < 14; tries++) codes.push((await login('wrong')).status);
     expect(codes).toContain(429);
@@ -122,7 +121,7 @@ describe('the door', () => {
 });
 
 describe('scripts', () => {
-  it('find every route in the description, and who they are', async () => {
+  it('find every route in the OpenAPI document, and can read their session', async () => {
     const { openapi, paths } = await json<{ openapi: string; paths: object }>('/api/v1/openapi.json');
     expect(openapi).toBe('3.1.0');
     expect(await json('/api/v1/schema')).toMatchObject({ title: 'quilt-swarm scenario' });
@@ -131,7 +130,7 @@ describe('scripts', () => {
     expect(await json<SessionView>('/api/v1/session', { cookie: reader })).toMatchObject({ canSteer: false, canStart: false });
   });
 
-  it('come with a token, which is nowhere but in their hands', async () => {
+  it('authenticate with a token, of which only the hash is stored', async () => {
     const mine = await ask('/api/v1/scenarios', { token: tokens.reader });
     expect(mine.status).toBe(200);
     const text = 'name: by-token\ngroups: {}\n';
@@ -157,7 +156,7 @@ describe('scripts', () => {
     expect(await json('/api/v1/run', { token: tokens.reader })).toEqual({ isRunning: false, run: null, complaint: null });
   });
 
-  it('get scenarios of the folder, and nothing else of the machine', async () => {
+  it('can read the scenarios of the folder, but no other files', async () => {
     const rows = await json<ScenarioRow[]>('/api/v1/scenarios');
     expect(rows.map(({ path }) => path)).toEqual(['mine.yaml']);
     for (const path of ['../../etc/passwd', '/etc/hostname', 'scenarios/link.yaml', 'nothing.yaml', 'dist/worker.mjs', '..%2f.yaml'])
@@ -166,7 +165,7 @@ describe('scripts', () => {
     expect(outside.status).toBe(404);
   });
 
-  it('are told the values that a scenario leaves open', async () => {
+  it('receive the variables of a scenario', async () => {
     const text = (await (await ask('/api/v1/scenario?path=mine.yaml', { cookie: operator })).text()).replace(
       'groups:',
       'variables:\n  callers: 3\n  room: { default: blue, description: Where they meet }\ngroups:',
@@ -176,10 +175,10 @@ describe('scripts', () => {
     expect(view.command).toContain('room=red');
   });
 
-  it('are told where a scenario is wrong, and cannot start it', async () => {
+  it('receive the position of a problem, and cannot start an invalid scenario', async () => {
     const text = 'name: bad\ngroups:\n  a:\n    type: htp\n';
     const view = await json<PlanView>('/api/v1/plan', { body: { path: 'bad.yaml', text, variables: {}, nodes: 2 } });
-    if (view.ok) throw new Error('it was planned');
+    if (view.ok) throw new Error('the invalid scenario was planned');
     expect(view.problems[0]).toMatchObject({ line: expect.any(Number), message: expect.any(String) });
     expect(view.command).toBe('quilt-swarm plan bad.yaml -n 2');
     expect((await ask('/api/v1/scenario', { method: 'PUT', cookie: operator, body: { path: 'bad.yaml', text } })).status).toBe(200);
@@ -190,7 +189,7 @@ describe('scripts', () => {
 });
 
 describe('a run', () => {
-  it('is planned, started, watched, steered and over', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('is planned, started, watched, scaled and stopped', { timeout: PATIENCE_MS * 2 }, async () => {
     const text = await (await ask('/api/v1/scenario?path=mine.yaml', { cookie: operator })).text();
     const plan = await json<PlanView>('/api/v1/plan', { body: { path: 'mine.yaml', text, variables: {}, nodes: 2 } });
     expect(plan).toMatchObject({
@@ -203,14 +202,14 @@ describe('a run', () => {
 
     const messages: LiveMessage[] = [];
     const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie: reader, origin } });
-    // Strict: a field that the API's description does not have throws, and the test with it.
+    // The schema is strict, so an undocumented field fails the test.
     socket.on('message', (bytes) => messages.push(liveMessage.parse(JSON.parse(bytes.toString())) as LiveMessage));
     const states = (): LiveState[] => messages.flatMap((message) => (message.type === 'state' ? [message.state] : []));
-    await until('there is nothing yet', () => messages.some((message) => message.type === 'away'));
+    await until('the console reports that there is no run', () => messages.some((message) => message.type === 'away'));
 
     const started = await ask('/api/v1/runs', { cookie: operator, body: { path: 'mine.yaml', variables: {}, nodes: 2 } });
     expect(await started.json()).toEqual({ command: 'quilt-swarm run mine.yaml -n 2' });
-    await until('all load is on', () => states().at(-1)?.board.endpointsActive === 12, PATIENCE_MS);
+    await until('the full load is running', () => states().at(-1)?.board.endpointsActive === 12, PATIENCE_MS);
     const state = states().at(-1);
     expect(
       state?.nodes
@@ -242,17 +241,17 @@ describe('a run', () => {
     const printed = await kit.run('logs', 'node-2');
     expect([printed.code, printed.out().split('\n').slice(0, log.lines.length)]).toEqual([0, log.lines]);
     const misspelt = await kit.run('logs', 'node-9');
-    expect([misspelt.code, misspelt.err()]).toEqual([104, expect.stringContaining('no node of this swarm answers to "node-9"')]);
+    expect([misspelt.code, misspelt.err()]).toEqual([104, expect.stringContaining('no node of this swarm matches "node-9"')]);
 
     const again = await ask('/api/v1/runs', { cookie: operator, body: { path: 'mine.yaml', variables: {}, nodes: 2 } });
     expect(await again.json()).toMatchObject({ code: 'QUILT_CONSOLE_BUSY' });
     const scaled = await json<{ command: string }>('/api/v1/orders', { body: { order: 'scale', group: '*', factor: 0.5 } });
     expect(scaled.command).toMatch(/^quilt-swarm scale '\*' 0\.5 runs\//);
-    await until('half of it is off', () => states().at(-1)?.board.endpointsActive === 6, PATIENCE_MS);
+    await until('the load is halved', () => states().at(-1)?.board.endpointsActive === 6, PATIENCE_MS);
     expect(states().at(-1)?.factor).toBe(0.5);
     expect((await ask('/api/v1/orders', { cookie: operator, body: { order: 'scale', group: '*', factor: -1 } })).status).toBe(400);
     await json('/api/v1/orders', { body: { order: 'stop', mode: 'drain' } });
-    await until('it is over', async () => (await json<RunRow[]>('/api/v1/runs'))[0]?.exitCode === 105, PATIENCE_MS);
+    await until('the run has ended', async () => (await json<RunRow[]>('/api/v1/runs'))[0]?.exitCode === 105, PATIENCE_MS);
     const [row] = await json<RunRow[]>('/api/v1/runs');
     const targets = [expect.stringMatching(/^127\.0\.0\.1:\d+$/)];
     expect(await json(`/api/v1/runs/${row?.id}/summary`)).toMatchObject({ run: { end: 'stopped', targets } });
@@ -276,29 +275,29 @@ describe('a run', () => {
     socket.close();
   });
 
-  it('gives way to one that somebody starts in a terminal, as soon as that has a folder', { timeout: PATIENCE_MS }, async () => {
+  it('is replaced by a run started from a terminal as soon as that has a folder', { timeout: PATIENCE_MS }, async () => {
     const before = await json<StartedRun>('/api/v1/run');
     const messages: LiveMessage[] = [];
     const socket = new WebSocket(`${origin.replace('http', 'ws')}/api/v1/live`, { headers: { cookie: operator, origin } });
     socket.on('message', (bytes) => messages.push(liveMessage.parse(JSON.parse(bytes.toString())) as LiveMessage));
     const has = (wanted: LiveMessage['type']): boolean => messages.some(({ type }) => type === wanted);
-    await until('the last run is told', () => has('report') && has('started'), PATIENCE_MS);
+    await until('the last run is reported', () => has('report') && has('started'), PATIENCE_MS);
     messages.length = 0;
     const other = kit.start('run', 'mine.yaml', '-n', '1', '--quiet');
-    // On a busy machine it may have formed before anybody looked.
+    // On a busy machine, the run may have formed before the first poll.
     const isOther = (message: LiveMessage): boolean => message.type === 'state' || (message.type === 'away' && message.isForming);
-    await until('it forms', () => messages.some(isOther), PATIENCE_MS);
+    await until('the new run forms', () => messages.some(isOther), PATIENCE_MS);
     const told = () => messages.flatMap((message) => (message.type === 'started' ? [message.started] : []));
-    await until('it is told', () => told().at(-1)?.command === 'quilt-swarm run mine.yaml -n 1', PATIENCE_MS);
+    await until('the new run is reported', () => told().at(-1)?.command === 'quilt-swarm run mine.yaml -n 1', PATIENCE_MS);
     expect(told().at(-1)).toMatchObject({ isRunning: true });
     expect(told().filter(({ hasFailed }) => hasFailed)).toEqual([]);
-    expect(await json('/api/v1/run'), 'a script waits for its own').toEqual(before);
+    expect(await json('/api/v1/run'), 'scripts still get the run that the console started').toEqual(before);
     other.child.kill('SIGINT');
     await other.ended;
     socket.close();
   });
 
-  it('takes orders for the run that they name, and leads back to its own where somebody starts another', {
+  it("rejects commands for another run, and can switch back to the console's own run", {
     timeout: PATIENCE_MS * 2,
   }, async () => {
     const shown = async (): Promise<string | null> => {
@@ -321,27 +320,27 @@ describe('a run', () => {
     const stop = { order: 'stop', mode: 'now', runId };
     const refused = await ask('/api/v1/orders', { cookie: operator, body: stop });
     expect([refused.status, await refused.json()]).toMatchObject([409, { code: 'QUILT_OTHER_RUN' }]);
-    expect(await json('/api/v1/run'), 'nothing was done').toMatchObject({ isRunning: true });
+    expect(await json('/api/v1/run'), 'nothing was changed').toMatchObject({ isRunning: true });
     expect(await json('/api/v1/watch', { body: { run: 'own' } })).toEqual({ ok: true });
     expect(await shown()).toBe(runId);
     await json('/api/v1/orders', { body: stop });
-    await until('its own is over', async () => !(await json<StartedRun>('/api/v1/run')).isRunning, PATIENCE_MS);
-    expect(other.child.exitCode, 'the other goes on').toBe(null);
+    await until('its own run has ended', async () => !(await json<StartedRun>('/api/v1/run')).isRunning, PATIENCE_MS);
+    expect(other.child.exitCode, 'the other run continues').toBe(null);
     other.child.kill('SIGINT');
     await other.ended;
   });
 
-  it('goes on when the console is closed', async () => {
+  it('continues when the console is closed', async () => {
     console_.child.kill('SIGINT');
     expect(await console_.ended).toBe(0);
   });
 });
 
-describe('a console that is started again', () => {
-  it('knows sessions and tokens, until it is told to forget them', async () => {
+describe('a restarted console', () => {
+  it('keeps sessions and tokens unless --forget is given', async () => {
     const statusAfter = async (...flags: string[]): Promise<number[]> => {
       const again = kit.start('console', '--listen', '0', ...flags);
-      await until('there is a link', () => again.out().includes('\n'), PATIENCE_MS);
+      await until('the link is printed', () => again.out().includes('\n'), PATIENCE_MS);
       origin = new URL(again.out().split('\n')[0] ?? '').origin;
       const told = [await ask('/api/v1/session', { token: tokens.operator }), await ask('/api/v1/session', { cookie: operator })];
       again.child.kill('SIGINT');

@@ -131,16 +131,16 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     const { page } = await open({}, '#/catapult/spike.yaml');
     await page.getByRole('button', { name: 'Clouds' }).click();
     const rows = page.locator('.placement');
-    await rows.first().getByLabel('Machine type').fill('c2');
-    await page.getByRole('button', { name: 'More machines' }).click();
+    await rows.first().getByLabel('Instance type').fill('c2');
+    await page.getByRole('button', { name: 'Add instances' }).click();
     await rows.nth(1).getByLabel('Cloud').selectOption('aws');
-    await rows.nth(1).getByLabel('Machines').fill('4');
+    await rows.nth(1).getByLabel('Instances').fill('4');
     await rows.nth(1).getByLabel('Market').selectOption('spot+');
     const launch = page.getByRole('button', { name: 'Launch…' });
     await page.getByRole('list', { name: 'Why the launch would be rejected' }).getByText('under which address?').waitFor();
     expect(await launch.isDisabled(), 'refused').toBe(true);
-    await page.getByLabel('This computer, as they reach it').fill('203.0.113.7');
-    await page.getByLabel('Cost at most, USD').fill('2.5');
+    await page.getByLabel('Public address of this computer').fill('203.0.113.7');
+    await page.getByLabel('Cost limit, USD').fill('2.5');
     await expect.poll(() => launch.isEnabled()).toBe(true);
     const cost = page.locator('#plan').getByRole('table', { name: 'Cost by provider' });
     expect(await cost.getByRole('row').allTextContents()).toEqual([
@@ -175,8 +175,8 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     const { page } = await open({}, '#/catapult/spike.yaml');
     await page.getByLabel('Duration').fill('10');
     await page.getByRole('button', { name: 'Cheapest mix' }).click();
-    await page.getByLabel('Spot at most, % of the cores').fill('40');
-    await page.getByLabel('This computer, as they reach it').fill('203.0.113.7');
+    await page.getByLabel('Spot limit, % of cores').fill('40');
+    await page.getByLabel('Public address of this computer').fill('203.0.113.7');
     await page.getByText('--on aws:eu-central-1:c7i.large=4').waitFor();
     await page.getByRole('button', { name: 'Launch…' }).click();
     const launch = page.getByRole('dialog').getByRole('button', { name: 'Launch', exact: true });
@@ -195,7 +195,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
       '(() => { const all = new DataTransfer(); all.items.add(new File(["{}"], "visit.har")); return all; })()',
     );
     await page.locator('.cm-content').dispatchEvent('dragover', { dataTransfer });
-    await page.getByText('Drop it').waitFor();
+    await page.getByText('Drop the file').waitFor();
     const dropped = await posted(page, 'files', () => page.locator('.cm-content').dispatchEvent('drop', { dataTransfer }));
     expect(dropped).toEqual({ name: 'visit.har', base64: 'e30=' });
     await page.getByRole('region', { name: 'Added files' }).getByText('The password was left out').waitFor();
@@ -221,7 +221,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     const again = (id: string) => page.getByRole('button', { name: `Run ${id} again` });
     expect(await again('2026-11-23T08-00-00-rush-hour').count(), 'a run without a start record').toBe(0);
     await again('2026-11-26T08-00-00-rush-hour').click();
-    await dialog.getByText('spike.yaml is not what it was then').waitFor();
+    await dialog.getByText('spike.yaml has changed since that run').waitFor();
     await dialog.getByText('quilt-swarm run rush-hour.yaml -n 3 -e callers=900', { exact: true }).waitFor();
     expect(
       await posted(page, 'runs/2026-11-26T08-00-00-rush-hour/again', () => dialog.getByRole('button', { name: 'Start the run' }).click()),
@@ -242,8 +242,8 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     expect(await page.locator('#app img').count(), 'the arguments are rendered as text').toBe(0);
     const rows = page.locator('.placement');
     await expect.poll(() => rows.count()).toBe(2);
-    expect(await rows.nth(1).getByLabel('Machine type').inputValue()).toBe('e2-standard-4');
-    expect(await page.getByLabel('This computer, as they reach it').inputValue()).toBe('203.0.113.7');
+    expect(await rows.nth(1).getByLabel('Instance type').inputValue()).toBe('e2-standard-4');
+    expect(await page.getByLabel('Public address of this computer').inputValue()).toBe('203.0.113.7');
     await page.reload();
     await expect.poll(() => rows.count(), { timeout: 10_000 }).toBe(2);
   });
@@ -253,7 +253,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
     const button = page.getByRole('button', { name: 'Share, read only' });
     await button.click();
     await page.getByRole('dialog').getByText('quilt-swarm console --share').waitFor();
-    expect(await page.getByLabel('The link').inputValue()).toMatch(new RegExp(`^${demo.url}/login#[\\w-]+$`));
+    expect(await page.getByLabel('Link', { exact: true }).inputValue()).toMatch(new RegExp(`^${demo.url}/login#[\\w-]+$`));
     await page.keyboard.press('Escape');
     expect(await page.evaluate('document.activeElement.getAttribute("aria-label")')).toBe('Share, read only');
     const { page: reader } = await open({ mode: 'watch', canSteer: false }, '#/live');
@@ -264,7 +264,7 @@ describe.skipIf(need.isMissing)(need.title('starting and controlling runs on the
   it.each(['launching', 'failed'] as const)('shows the output of a launch: %s', async (started) => {
     const { page } = await open({ started, hostile: HOSTILE }, '#/live');
     const card = page.getByRole('region', { name: 'Launch' });
-    await card.getByText(started === 'failed' ? 'ended without a run, exit 113' : 'at work').waitFor();
+    await card.getByText(started === 'failed' ? 'ended without a run, exit 113' : 'in progress').waitFor();
     await card.getByText('quilt-swarm launch spike.yaml').first().waitFor();
     expect(await card.getByRole('listitem').last().textContent()).toContain(
       started === 'failed' ? 'QUILT_LAUNCH_SHORT' : '9 machines are starting',

@@ -1,5 +1,4 @@
-// The whole way of somebody who has nothing yet, in a real browser and with the keyboard alone: an empty folder, an
-// address, the run, its report.
+// Tests a new user's path in a real browser, by keyboard only: from an empty folder and a URL to the report of a run.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,9 +24,9 @@ describe.skipIf(need.isMissing)(need.title('the console in an empty folder'), ()
     await kit.close();
   });
 
-  it('leads from an address to the report of its run, by keyboard', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('goes from a URL to the report of its run by keyboard', { timeout: PATIENCE_MS * 2 }, async () => {
     const console_ = kit.start('console', '--listen', '0');
-    await until('there is a link', () => console_.out().includes('\n'), PATIENCE_MS);
+    await until('the link is printed', () => console_.out().includes('\n'), PATIENCE_MS);
     const page = await browser.newPage({ reducedMotion: 'reduce' });
     page.setDefaultTimeout(PATIENCE_MS);
     await page.goto(console_.out().split('\n')[0] ?? '');
@@ -39,7 +38,7 @@ describe.skipIf(need.isMissing)(need.title('the console in an empty folder'), ()
     };
     await typeInto('Address of your service', new URL(kit.target.url).host);
     await page.keyboard.press('Enter');
-    await page.getByText('Begin with http://').waitFor();
+    await page.getByText('must begin with http://').waitFor();
     await typeInto('Address of your service', `${kit.target.url}/api/meetings`);
     await page.keyboard.press('Tab');
     await typeInto('Virtual users', '4');

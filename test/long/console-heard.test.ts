@@ -1,7 +1,6 @@
-// The console's page as a screen reader and a keyboard have it. What is heard is written down here as an outline of
-// landmarks, headings, tables and controls, figures as N: when it changes, read it, and ask whether somebody who sees
-// nothing finds the state of the run, what fails and its limits within a few jumps. Nothing is said by itself once a
-// second.
+// Tests the console page as a screen reader presents it. The snapshots are outlines of landmarks, headings, tables and
+// controls, with numbers replaced by N. When one changes, check that the run's state, failures and thresholds are still
+// reachable within a few jumps. Nothing may be announced every second.
 
 import type { Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
@@ -9,7 +8,7 @@ import { goToView, type PageKit, usePageKit, type View, views } from '../support
 import { needs } from '../support/parts.ts';
 
 const need = needs('chromium');
-/** Between the events of the demo's run, so that none comes meanwhile. */
+/** A time between the events of the demo run, so that none occurs during the test. */
 const QUIET_HOURS = 0.12;
 /** Three seconds before a fault begins in the demo's run. */
 const BEFORE_FAULT_HOURS = 363 / 3600;
@@ -18,14 +17,14 @@ let kit: PageKit;
 
 const view = (wanted: string): View => {
   const found = views.find(({ name }) => name === wanted);
-  if (found === undefined) throw new Error(`no view is called ${wanted}`);
+  if (found === undefined) throw new Error(`no view is named ${wanted}`);
   return found;
 };
 
 const KEPT =
   /^ *- (banner|navigation|main|tabpanel|region|article|heading|status|alert|dialog|table|list|figure|group|button|combobox|searchbox|textbox|spinbutton|contentinfo|row)\b/;
 
-/** Landmarks, headings, controls, and of each table its head. What differs from second to second is N. */
+/** Reduces a snapshot to landmarks, headings, controls and table headers, with numbers replaced by N. */
 function outline(snapshot: string): string {
   let table = '';
   const lines = snapshot.split('\n').filter((line) => KEPT.test(line));
@@ -46,7 +45,7 @@ function outline(snapshot: string): string {
   return figures.filter((line, at) => line !== figures[at - 1]).join('\n');
 }
 
-/** Keeps what live regions say, from now on. */
+/** Starts recording the changes of live regions. */
 const listen = (page: Page): Promise<void> =>
   page.evaluate(`window.heard = [];
     new MutationObserver((changes) => {
@@ -57,30 +56,30 @@ const listen = (page: Page): Promise<void> =>
     }).observe(document.body, { childList: true, characterData: true, subtree: true })`);
 const heard = (page: Page): Promise<string[]> => page.evaluate('window.heard');
 
-describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"), () => {
+describe.skipIf(need.isMissing)(need.title('the console page in a screen reader'), () => {
   usePageKit((made) => (kit = made));
 
-  it('Scoreboard: the state first, then troubles, orders, groups, thresholds', async () => {
+  it('Scoreboard: the state first, then problems, controls, groups and thresholds', async () => {
     const { demo, page } = await kit.open({ hours: QUIET_HOURS });
     await goToView(page, demo, view('Scoreboard'));
     expect(outline(await page.locator('body').ariaSnapshot())).toMatchInlineSnapshot(`
-      "- button "Skip to the content"
+      "- button "Skip to content"
       - banner:
         - heading "quilt-swarm" [level=1]
-        - navigation "Parts of the console":
+        - navigation "Console sections":
         - status: live
         - button "Share, read only": Share
-        - combobox "Look":
+        - combobox "Theme":
       - main:
         - tabpanel "Scoreboard":
-          - region "The run now":
-            - heading "The run now" [level=2]
-          - list "Troubles now":
+          - region "Current run":
+            - heading "Current run" [level=2]
+          - list "Current problems":
           - region "Requests":
             - heading "Requests" [level=2]
             - table "Requests":
                 - row "Request Per second Failed pN"
-          - region "Steer the run":
+          - region "Run controls":
             - combobox "Load of":
             - button "−N %"
             - button "+N %"
@@ -94,7 +93,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
             - heading "Faults" [level=2]
             - button "Heal all"
             - button "Copy the command nft delete table inet quilt_NfNa": Copy
-            - list "Timetable":
+            - list "Fault schedule":
                 - button "Break delay": Break…
                 - button "Break kill": Break…
                 - button "Break loss": Break…
@@ -116,47 +115,47 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
             - button "Following" [disabled]
             - combobox "Group":
             - combobox "Latency":
-            - list "Marks over the charts":
+            - list "Chart annotations":
             - group: Table of annotations
             - figure
               - heading "Requests per second" [level=3]
-              - group "Requests per second; arrows move, plus and minus zoom, End follows"
+              - group "Requests per second; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of Requests per second
             - figure
               - heading "http_req_duration" [level=3]
-              - group "http_req_duration; arrows move, plus and minus zoom, End follows"
+              - group "http_req_duration; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of http_req_duration
             - figure
               - heading "Endpoints" [level=3]
-              - group "Endpoints; arrows move, plus and minus zoom, End follows"
+              - group "Endpoints; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of Endpoints
             - figure
               - heading "Arrivals and joins per second" [level=3]
-              - group "Arrivals and joins per second; arrows move, plus and minus zoom, End follows"
+              - group "Arrivals and joins per second; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of Arrivals and joins per second
             - figure
               - heading "Failed endpoints per second" [level=3]
-              - group "Failed endpoints per second; arrows move, plus and minus zoom, End follows"
+              - group "Failed endpoints per second; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of Failed endpoints per second
             - figure
               - heading "Errors per second by cause" [level=3]
-              - group "Errors per second by cause; arrows move, plus and minus zoom, End follows"
+              - group "Errors per second by cause; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of Errors per second by cause
             - figure
               - heading "http_req_duration, heat map" [level=3]
-              - group "http_req_duration, heat map; arrows move, plus and minus zoom, End follows"
+              - group "http_req_duration, heat map; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of http_req_duration, heat map
             - figure
               - heading "sip_rtp_lost" [level=3]
-              - group "sip_rtp_lost; arrows move, plus and minus zoom, End follows"
+              - group "sip_rtp_lost; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of sip_rtp_lost
             - figure
               - heading "sip_rtp_jitter" [level=3]
-              - group "sip_rtp_jitter; arrows move, plus and minus zoom, End follows"
+              - group "sip_rtp_jitter; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of sip_rtp_jitter
             - figure
               - heading "sip_mos, median" [level=3]
-              - group "sip_mos, median; arrows move, plus and minus zoom, End follows"
+              - group "sip_mos, median; arrow keys pan, plus and minus zoom, End follows the run"
               - group: Table of sip_mos, median
           - region "Nodes (N)":
             - heading "Nodes (N)" [level=2]
@@ -178,24 +177,24 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
                       - button "Tainted"
                       - button "Window age"
                       - button "node-N"
-          - region "By place":
-            - heading "By place" [level=2]
-            - table "Nodes by vendor":
-                - row "Vendor Nodes Lost Active Started Failed Errors CPU Tainted http_req_duration pN"
+          - region "By location":
+            - heading "By location" [level=2]
+            - table "Nodes by provider":
+                - row "Provider Nodes Lost Active Started Failed Errors CPU Tainted http_req_duration pN"
             - table "Nodes by region":
                 - row "Region Nodes Lost Active Started Failed Errors CPU Tainted http_req_duration pN"
           - region "Shards (N)":
             - heading "Shards (N)" [level=2]
-            - group "Shards by owner; arrows go from shard to shard"
+            - group "Shards by owner; use the arrow keys to select a shard"
           - region "Events":
             - heading "Events" [level=2]
             - list "Events, newest first":
       - contentinfo: version N · swarm bNcNe · operator access
-      - status "News of the run""
+      - status "Run updates""
     `);
   });
 
-  it('Catapult: scenarios, the editor, what is wrong, the form', async () => {
+  it('Catapult: scenarios, editor, problems and form', async () => {
     const { demo, page } = await kit.open();
     await goToView(page, demo, view('Catapult, with problems'));
     expect(outline(await page.locator('main').ariaSnapshot())).toMatchInlineSnapshot(`
@@ -211,15 +210,15 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
           - region "bridge.yaml":
             - heading "bridge.yaml" [level=2]
             - textbox "Scenario, YAML"
-            - list "Problems of the scenario":
+            - list "Scenario problems":
                 - button "line N"
             - button "Copy the command quilt-swarm plan scenario.yaml -n N": Copy
               - textbox "Virtual users": "N"
-              - textbox "Arrivals a second": "N"
+              - textbox "Arrivals per second": "N"
               - textbox "Duration": NmNs
             - textbox "bridge · Address of the bridge": N
             - textbox "port": "N"
-            - textbox "callers · Phones at once": "N"
+            - textbox "callers · Concurrent phones": "N"
             - group "Where it runs":
               - button "This computer" [pressed]
               - button "Clouds"
@@ -230,19 +229,19 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
     `);
   });
 
-  it('says of thresholds whether they are met, and of a table behind a picture whose it is', async () => {
+  it('announces the state of thresholds, and gives every table a unique name', async () => {
     const { demo, page } = await kit.open({ hours: QUIET_HOURS });
-    await goToView(page, demo, view('Scoreboard, tables behind the charts open'));
+    await goToView(page, demo, view('Scoreboard, chart data tables open'));
     const failing = page.getByRole('region', { name: 'Thresholds' }).getByRole('listitem').filter({ hasText: 'sip_call_failed' });
     expect(await failing.ariaSnapshot()).toMatch(/not met[\s\S]*measured 0\.81\s%, limit 0\.5\s%/);
     const names = await page.evaluate(
       '[...document.querySelectorAll("table")].map((table) => table.getAttribute("aria-label") ?? table.caption?.textContent ?? "")',
     );
     expect(names).not.toContain('');
-    expect(new Set(names as string[]).size, 'no two tables have one name').toBe((names as string[]).length);
+    expect(new Set(names as string[]).size, 'table names are unique').toBe((names as string[]).length);
   });
 
-  it('says nothing by itself while the run goes on', async () => {
+  it('announces nothing during an uneventful run', async () => {
     const { demo, page } = await kit.open({ hours: QUIET_HOURS });
     await goToView(page, demo, view('Scoreboard, log of a node'));
     await page.getByRole('status').filter({ hasText: 'live' }).waitFor();
@@ -254,22 +253,22 @@ describe.skipIf(need.isMissing)(need.title("the console's page as it is heard"),
     expect(await heard(page)).toEqual([]);
   });
 
-  it('says a new fault, and the end with its verdict', async () => {
+  it('announces a new fault, and the end with its verdict', async () => {
     const { demo, page } = await kit.open({ hours: BEFORE_FAULT_HOURS });
     await goToView(page, demo, view('Scoreboard'));
-    const news = page.getByRole('status', { name: 'News of the run' });
+    const news = page.getByRole('status', { name: 'Run updates' });
     await news.filter({ hasText: 'fault loss begins: 2 % of packets' }).waitFor();
     demo.finish();
     await news.filter({ hasText: 'The run has ended, verdict fail' }).waitFor();
   });
 
-  it('says a lost line once, not with each try', async () => {
+  it('announces a lost connection once, not on each retry', async () => {
     const { demo, page } = await kit.open();
     await goToView(page, demo, view('Scoreboard'));
     await listen(page);
     demo.cut();
     await page.getByRole('alert').filter({ hasText: 'lost' }).waitFor();
-    const tries = page.getByText(/again in [2-9] s/);
+    const tries = page.getByText(/retrying in [2-9] s/);
     await tries.waitFor({ timeout: 15_000 });
     expect((await heard(page)).filter((text) => text.includes('lost'))).toHaveLength(0);
   });

@@ -1,6 +1,5 @@
-// The console's page without a mouse: Tab comes to everything that can be pressed, in the order in which it stands,
-// shows where it is, and is kept nowhere, also not by the editor; Escape closes what was opened and gives the focus
-// back; and a scenario with problems says beside the button that is off why it is, and leads to the line.
+// Tests the console page by keyboard: Tab reaches every control in document order with a visible focus and no trap,
+// Escape closes panels and restores the focus, and a disabled start button explains the reason.
 
 import type { Locator, Page } from 'playwright-core';
 import { describe, expect, it } from 'vitest';
@@ -14,11 +13,11 @@ let kit: PageKit;
 
 const view = (wanted: string): View => {
   const found = views.find(({ name }) => name === wanted);
-  if (found === undefined) throw new Error(`no view is called ${wanted}`);
+  if (found === undefined) throw new Error(`no view is named ${wanted}`);
   return found;
 };
 
-/** Numbers everything that Tab should come to, in the order of the page, and tells of each what it is. Of tabs, one. */
+/** Numbers all expected tab stops in document order, and returns their markup. A tab list counts once. */
 const number = (page: Page): Promise<string[]> =>
   page.evaluate(`(() => {
     const found = [];
@@ -35,7 +34,7 @@ const number = (page: Page): Promise<string[]> =>
     return found;
   })()`);
 
-/** Where the focus is: its number, and what is wrong with how it is shown. */
+/** Returns the number of the focused element, and any problem with its focus indicator. */
 const focused = (page: Page): Promise<{ at: number | null; fault: string }> =>
   page.evaluate(`(() => {
     let element = document.activeElement;
@@ -51,13 +50,13 @@ const focused = (page: Page): Promise<{ at: number | null; fault: string }> =>
 
 const hasFocus = (place: Locator): Promise<boolean> => place.evaluate((element) => element.matches(':focus'));
 
-describe.skipIf(need.isMissing)(need.title("the console's page by keyboard"), () => {
+describe.skipIf(need.isMissing)(need.title('the console page by keyboard'), () => {
   usePageKit((made) => (kit = made));
 
   it.each(['Scoreboard', 'Scoreboard, log of a node', 'Catapult, with problems', 'Runs', 'Report'])(
-    'comes to everything, in order, in sight, and out again: %s',
+    'reaches every control in order, with a visible focus and no trap: %s',
     async (name) => {
-      // Few nodes, and none lost: rows that change places would change the order
+      // Use few nodes and no lost one, because reordered rows would change the tab order.
       const { demo, page } = await kit.open({ nodes: 4, hours: 0.12 });
       await goToView(page, demo, view(name));
       const stops = await number(page);
@@ -75,7 +74,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page by keyboard"), ()
         if (fault !== '') faults.push(fault);
       }
       expect(faults).toEqual([]);
-      expect(visited.map((at) => stops[at] ?? 'a stop that is none')).toEqual(stops);
+      expect(visited.map((at) => stops[at] ?? 'an unexpected tab stop')).toEqual(stops);
     },
   );
 
@@ -83,13 +82,13 @@ describe.skipIf(need.isMissing)(need.title("the console's page by keyboard"), ()
     const { demo, page } = await kit.open();
     await goToView(page, demo, view('Runs'));
     await page.keyboard.press('Tab');
-    expect(await page.evaluate('document.activeElement.textContent')).toBe('Skip to the content');
+    expect(await page.evaluate('document.activeElement.textContent')).toBe('Skip to content');
     await page.keyboard.press('Enter');
     await page.keyboard.press('Tab');
     expect(await page.evaluate('document.activeElement.closest("#page") !== null')).toBe(true);
   });
 
-  it('opens the log of a node and reads it, and Escape gives the focus back', async () => {
+  it("focuses a node's log when it opens, and restores the focus on Escape", async () => {
     const { demo, page } = await kit.open();
     await goToView(page, demo, view('Scoreboard'));
     const opener = page.getByRole('button', { name: 'node-2', exact: true });
@@ -103,7 +102,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page by keyboard"), ()
     expect(await hasFocus(opener)).toBe(true);
   });
 
-  it('asks before a stop, and Escape goes on as before', async () => {
+  it('confirms a stop, and cancels on Escape', async () => {
     const { demo, page } = await kit.open();
     await goToView(page, demo, view('Scoreboard, log of a node'));
     const opener = page.getByRole('button', { name: 'Stop now…' });
@@ -114,11 +113,11 @@ describe.skipIf(need.isMissing)(need.title("the console's page by keyboard"), ()
     await page.keyboard.press('Escape');
     await page.getByRole('dialog').waitFor({ state: 'hidden' });
     expect(await hasFocus(opener)).toBe(true);
-    expect(await page.getByRole('region', { name: 'Log of node-2' }).count(), 'the dialog alone was closed').toBe(1);
+    expect(await page.getByRole('region', { name: 'Log of node-2' }).count(), 'only the dialog was closed').toBe(1);
     expect(demo.orders).toEqual([]);
   });
 
-  it('leaves the editor with Tab, also while it offers words', async () => {
+  it('leaves the editor with Tab, even while completions are shown', async () => {
     const { demo, page } = await kit.open();
     await goToView(page, demo, view('Catapult'));
     const text = page.getByRole('textbox', { name: 'Scenario, YAML' });
@@ -136,7 +135,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page by keyboard"), ()
     await page.getByText('Tab leaves the editor').waitFor();
   });
 
-  it('says why a run cannot be started, and leads to the line', async () => {
+  it('explains why a run cannot start, and jumps to the line', async () => {
     const { demo, page } = await kit.open();
     await goToView(page, demo, view('Catapult, with problems'));
     expect(await page.getByRole('button', { name: 'Start the run' }).isDisabled()).toBe(true);
@@ -156,7 +155,7 @@ describe.skipIf(need.isMissing)(need.title("the console's page by keyboard"), ()
     await page.keyboard.type('wrong');
     await page.keyboard.press('Enter');
     await page.getByRole('status').filter({ hasText: 'this link was used already' }).waitFor();
-    // The browser tells of each answer that is not good
+    // The browser logs every error response.
     expect(kit.complaints()).toEqual([expect.stringContaining('401')]);
   });
 });

@@ -1,6 +1,6 @@
-// The page of a swarm served by its nodes (seed --console, join --console): each shows the same, the one with the
-// operator's key steers, and it ends with its node, but not before it told what the run came to. A console with the
-// ticket still knows the run when nobody is left. And what the same nodes tell Prometheus (--metrics-listen).
+// Tests the console served by nodes (seed --console, join --console): all show the same state, only the one with the
+// operator key controls the run, and each sends the report before it exits with its node. A console attached by ticket
+// keeps the run after all nodes have exited. Also tests the nodes' Prometheus endpoint (--metrics-listen).
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,11 +20,11 @@ afterAll(() => kit.close());
 
 interface Visitor {
   ask<T>(path: string, body?: object): Promise<T>;
-  /** What the live socket says from now on, and with which code it closes. */
+  /** Records the messages of the live socket and its close code. */
   watch(): { readonly messages: LiveMessage[]; readonly closed: Promise<number> };
 }
 
-/** Logs in with a link that was printed. */
+/** Logs in with a printed link. */
 async function visit(address: string): Promise<Visitor> {
   const link = new URL(address);
   const { origin } = link;
@@ -50,7 +50,7 @@ async function visit(address: string): Promise<Visitor> {
 }
 
 async function pageOf(node: Ran, words = 'console: '): Promise<string> {
-  await until('it says where its page is', () => node.err().includes(words), PATIENCE_MS);
+  await until('the node prints its console link', () => node.err().includes(words), PATIENCE_MS);
   return new RegExp(`${words}(\\S+)`).exec(node.err())?.[1] ?? '';
 }
 
@@ -62,7 +62,7 @@ async function scrape(node: Ran): Promise<string> {
   return answer.text();
 }
 
-it('is the same at every node, and steers where the key is', { timeout: PATIENCE_MS * 2 }, async () => {
+it('shows the same state on every node, and controls the run only with the key', { timeout: PATIENCE_MS * 2 }, async () => {
   const scenario = kit.scenario('both', { holdS: 60 });
   const data = (name: string): string => join(kit.folder, name);
   const metrics = ['--metrics-listen', '0'];
@@ -81,15 +81,15 @@ it('is the same at every node, and steers where the key is', { timeout: PATIENCE
     '--quiet',
     ...metrics,
   );
-  await until('there is a ticket', () => seed.out().includes('\n'), PATIENCE_MS);
+  await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
   const node = kit.start('join', seed.out().trim(), '--data', data('node'), '--label', 'name=far', '--console', '127.0.0.1:0', ...metrics);
   const afar = kit.start('console', seed.out().trim(), '--listen', '0');
-  await until('there is a link', () => afar.out().includes('\n'), PATIENCE_MS);
+  await until('the link is printed', () => afar.out().includes('\n'), PATIENCE_MS);
   const seedVisitor = await visit(await pageOf(seed));
   const nodeVisitor = await visit(await pageOf(node));
   const atSeed = seedVisitor.ask;
   const atNode = nodeVisitor.ask;
-  await kit.untilStatus(data('seed'), 'all load is on', ({ board }) => board.endpointsActive === 12, true);
+  await kit.untilStatus(data('seed'), 'the full load is running', ({ board }) => board.endpointsActive === 12, true);
   const one = await atSeed<LiveState>('status');
   const other = await atNode<LiveState>('status');
   const picture = ({ runId, coordinator, nodes, shards }: LiveState): object => ({
@@ -104,10 +104,10 @@ it('is the same at every node, and steers where the key is', { timeout: PATIENCE
     { mode: 'watch', canSteer: true, canStart: false, watchesBecause: null },
     { mode: 'watch', canSteer: false, canStart: false, watchesBecause: 'key' },
   ]);
-  const reader = await visit(await pageOf(seed, 'console, reading only: '));
+  const reader = await visit(await pageOf(seed, 'console, read-only: '));
   expect(await reader.ask('session')).toMatchObject({ canSteer: false, watchesBecause: 'link' });
   for (const [words, canSteer] of [
-    ['console, token that only reads: ', false],
+    ['console, read-only token: ', false],
     ['console, operator token: ', true],
   ] as const) {
     const { origin } = new URL(await pageOf(seed));
@@ -115,7 +115,7 @@ it('is the same at every node, and steers where the key is', { timeout: PATIENCE
     expect(await (await fetch(`${origin}/api/v1/session`, { headers })).json()).toMatchObject({ canSteer });
   }
   const open = nodeVisitor.watch();
-  await until('it is watched', () => open.messages.some(({ type }) => type === 'timeline'), PATIENCE_MS);
+  await until('a timeline has arrived', () => open.messages.some(({ type }) => type === 'timeline'), PATIENCE_MS);
   const swarmId = /swarm (\w+):/.exec(seed.err())?.[1];
   expect(await atNode('session')).toMatchObject({ swarmId });
   for (const path of ['timeline', `nodes/${one.nodes[0]?.node}/log`, 'openapi.json']) await atNode(path);
@@ -127,18 +127,18 @@ it('is the same at every node, and steers where the key is', { timeout: PATIENCE
   expect(ofCoordinator).toMatch(isCoordinator);
   expect(ofCoordinator).toMatch(/^quilt_run_endpoints_planned\{.*group="callers".*\} 12$/m);
   expect(ofOther).toMatch(/^quilt_node_coordinator\{.*\} 0$/m);
-  expect(ofOther, 'only the coordinator tells of the run: sums count nothing twice').not.toContain('quilt_run_');
+  expect(ofOther, 'only the coordinator exports run metrics, so sums count nothing twice').not.toContain('quilt_run_');
   expect(ofNode).toMatch(/^quilt_node_info\{.*node="far".*\} 1$/m);
-  expect(await atNode('report'), 'it runs').toMatchObject({ code: 'QUILT_NO_REPORT' });
+  expect(await atNode('report'), 'the run is in progress').toMatchObject({ code: 'QUILT_NO_REPORT' });
   expect(await atNode('orders', { order: 'stop', mode: 'now' })).not.toHaveProperty('command');
   expect(await atSeed('orders', { order: 'stop', mode: 'drain' })).toHaveProperty('command');
-  expect([await seed.ended, await node.ended], 'an open page keeps nobody').toEqual([105, 105]);
+  expect([await seed.ended, await node.ended], 'an open page does not delay the exit').toEqual([105, 105]);
   expect(await open.closed, 'going away').toBe(1001);
   expect(open.messages.findLast(({ type }) => type === 'report')).toMatchObject({ summary: { run: { end: 'stopped' } } });
 
   const late = await visit(afar.out().trim());
   const { messages } = late.watch();
-  await until('it is told that the nodes are gone', () => messages.some(({ type }) => type === 'away'), PATIENCE_MS);
+  await until('the console reports that the nodes have exited', () => messages.some(({ type }) => type === 'away'), PATIENCE_MS);
   expect(messages.slice(0, 5)).toMatchObject([
     { type: 'state', state: { runId: one.runId, atWallMs: expect.any(Number) } },
     { type: 'timeline', isWhole: true },
@@ -163,16 +163,16 @@ it('is the same at every node, and steers where the key is', { timeout: PATIENCE
 
 it.each([
   [['--console', '0.0.0.0:0'], '--console-tls-cert and --console-tls-key, or --console-insecure'],
-  [['--console', '--console-tls-cert', 'no.pem'], 'certificate and key go together'],
+  [['--console', '--console-tls-cert', 'no.pem'], 'TLS needs both a certificate and a key'],
   [['--console-share'], 'add --console'],
   [['--console=elsewhere'], 'or HOST:PORT'],
-])('says before anything runs what is wrong with %j', { timeout: PATIENCE_MS }, async (flags, words) => {
+])('rejects %j before anything starts', { timeout: PATIENCE_MS }, async (flags, words) => {
   const { code, err } = await kit.run('seed', '--data', join(kit.folder, 'never'), ...flags);
   expect([code, err()]).toEqual([104, expect.stringContaining(words)]);
   expect(existsSync(join(kit.folder, 'never'))).toBe(false);
 });
 
-it('takes what follows a bare --console for the ticket, or the scenario', async () => {
+it('treats the argument after a bare --console as the ticket or scenario', async () => {
   const { code, err } = await kit.run('join', '--console', 'quilt2-broken');
   expect([code, err()]).toEqual([104, expect.stringMatching(/ticket/i)]);
 });

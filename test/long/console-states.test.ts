@@ -1,6 +1,5 @@
-// Each state of a run as the console's page tells it, in Chromium, beside what the run's folder says at that moment: a
-// run that forms in a folder with an older one, one that runs, that has ended, that lost who started it, and the page
-// loaded anew. What the page says of another run than the folder's newest is a failure.
+// Compares each state of a run on the console page in Chromium with its run folder: forming next to an older run,
+// running, ended, after its seed was killed, and after a reload. The page must never show data of an older run.
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -15,7 +14,7 @@ import { until } from '../support/until.ts';
 
 const need = needs('chromium');
 
-/** What a run on one machine has no use for. */
+/** Texts that must not appear for a run on one machine. */
 const OF_MANY = ['Shards', 'term ', 'epoch', 'Cost'];
 
 let kit: SwarmKit;
@@ -23,7 +22,7 @@ let browser: Browser;
 let page: Page;
 let older: Summary;
 
-/** What the newest run's folder says. */
+/** Returns the summary in the newest run folder. */
 const summary = (): Summary | null => storedReport(kit.runFolder())?.summary ?? null;
 const runId = (): string => (JSON.parse(readFileSync(join(kit.runFolder(), 'manifest.json'), 'utf8')) as { runId: string }).runId;
 
@@ -40,7 +39,7 @@ async function start(scenario: string): Promise<void> {
   await until('the run has a folder', () => kit.runFolder() !== before, PATIENCE_MS);
 }
 
-/** Verdict, figures and foot are those of the folder's report. */
+/** Checks that verdict, metrics and footer match the stored report. */
 async function tellsReport(): Promise<void> {
   const told = summary();
   if (told === null) throw new Error('the folder has no report');
@@ -48,7 +47,7 @@ async function tellsReport(): Promise<void> {
   const report = page.getByRole('article', { name: `Report of run ${run.runId}` });
   await report.waitFor();
   expect(await page.getByRole('article').count()).toBe(1);
-  const end = await page.getByRole('region', { name: 'The end' }).textContent();
+  const end = await page.getByRole('region', { name: 'End of the run' }).textContent();
   expect(end).toContain(`The run is over: ${verdict.verdict}`);
   expect(await report.locator('.chip').first().textContent()).toBe(verdict.verdict);
   expect(await report.getByText(`exit code ${verdict.exitCode}`).count()).toBe(1);
@@ -60,7 +59,7 @@ async function tellsReport(): Promise<void> {
   for (const not of ['ended without a run', ...OF_MANY]) expect(said).not.toContain(not);
 }
 
-describe.skipIf(need.isMissing)(need.title('the page and the run folder say the same'), () => {
+describe.skipIf(need.isMissing)(need.title('the page matches the run folder'), () => {
   beforeAll(async () => {
     kit = await createSwarmKit();
     const path = kit.scenario('older', { holdS: 1 });
@@ -71,7 +70,7 @@ describe.skipIf(need.isMissing)(need.title('the page and the run folder say the 
     kit.scenario('mine', { holdS: 8 });
     kit.scenario('killed', { holdS: 60 });
     const console_ = kit.start('console', '--listen', '127.0.0.1:0');
-    await until('there is a link', () => console_.out().includes('\n'), PATIENCE_MS);
+    await until('the link is printed', () => console_.out().includes('\n'), PATIENCE_MS);
     browser = await launchChromium();
     page = await browser.newPage({ viewport: { width: 1280, height: 1600 }, reducedMotion: 'reduce' });
     page.setDefaultTimeout(PATIENCE_MS);
@@ -83,7 +82,7 @@ describe.skipIf(need.isMissing)(need.title('the page and the run folder say the 
   });
 
   it(
-    'before anything was started: the run before, as such',
+    'before a start: shows the previous run',
     async () => {
       await page.getByRole('tab', { name: 'Scoreboard' }).click();
       await tellsReport();
@@ -92,7 +91,7 @@ describe.skipIf(need.isMissing)(need.title('the page and the run folder say the 
   );
 
   it(
-    'forming: nothing of the run before, from the first second',
+    'forming: shows nothing of the previous run',
     async () => {
       await start('mine');
       let looks = 0;
@@ -109,7 +108,7 @@ describe.skipIf(need.isMissing)(need.title('the page and the run folder say the 
   );
 
   it(
-    'running: its id, its scenario and its nodes',
+    'running: shows the run ID, scenario and nodes',
     async () => {
       await page.locator('.overview .chip', { hasText: 'running' }).waitFor();
       expect(await stand()).toBe('live');
@@ -124,20 +123,20 @@ describe.skipIf(need.isMissing)(need.title('the page and the run folder say the 
   );
 
   it(
-    'ended: the report, with the board folded away',
+    'ended: shows the report, with the live view collapsed',
     async () => {
       await page.getByText('The run is over:').waitFor();
-      await until('the console has heard the end', async () => (await text()).includes('Its nodes are gone'), PATIENCE_MS);
+      await until('the console has detected the end', async () => (await text()).includes('Its nodes have exited'), PATIENCE_MS);
       await tellsReport();
       expect(await page.getByRole('table', { name: 'Groups' }).count()).toBe(0);
-      await page.getByText('as it was last seen').click();
+      await page.getByText('Last live view').click();
       await page.getByRole('table', { name: 'Groups' }).waitFor();
     },
     PATIENCE_MS,
   );
 
   it(
-    'reloaded: the same',
+    'reloaded: shows the same report',
     async () => {
       await page.reload();
       await tellsReport();
@@ -146,7 +145,7 @@ describe.skipIf(need.isMissing)(need.title('the page and the run folder say the 
   );
 
   it(
-    'lost: who started it was killed, and what its nodes saw says that it is theirs',
+    "seed killed: shows a node's local report and labels it as such",
     async () => {
       await start('killed');
       await page.locator('.overview .chip', { hasText: 'running' }).waitFor();
@@ -155,8 +154,8 @@ describe.skipIf(need.isMissing)(need.title('the page and the run folder say the 
       const author = summary()?.run.madeAloneBy;
       expect(author, basename(kit.runFolder())).toMatch(/^node-\d$/);
       await until(
-        'the last report is there',
-        async () => (await text()).includes(`as ${summary()?.run.madeAloneBy} alone saw it`),
+        'the last report is shown',
+        async () => (await text()).includes(`measured by ${summary()?.run.madeAloneBy} only`),
         PATIENCE_MS,
       );
       await tellsReport();
@@ -167,11 +166,11 @@ describe.skipIf(need.isMissing)(need.title('the page and the run folder say the 
   );
 
   it(
-    'killed, all of it: what was measured, and that it failed, as `report` has it; also of a console that begins then',
+    'all nodes killed: shows the measurements and the failure as `report` does, also in a new console',
     async () => {
       await start('killed');
       await page.locator('.overview .chip', { hasText: 'running' }).waitFor();
-      await until('there are figures', () => statSync(join(kit.runFolder(), 'windows.bin')).size > 5000, PATIENCE_MS);
+      await until('windows were recorded', () => statSync(join(kit.runFolder(), 'windows.bin')).size > 5000, PATIENCE_MS);
       for (const name of readdirSync(join(kit.runFolder(), 'nodes')))
         process.kill(kit.pidOf(join(kit.runFolder(), 'nodes', name)), 'SIGKILL');
       const tellsLoss = async (): Promise<void> => {
@@ -182,7 +181,7 @@ describe.skipIf(need.isMissing)(need.title('the page and the run folder say the 
       await tellsLoss();
       expect(await stand()).toBe('run over');
       const later = kit.start('console', '--listen', '127.0.0.1:0');
-      await until('there is a link', () => later.out().includes('\n'), PATIENCE_MS);
+      await until('the link is printed', () => later.out().includes('\n'), PATIENCE_MS);
       await page.goto(later.out().split('\n')[0] ?? '');
       await tellsLoss();
     },

@@ -1,6 +1,6 @@
-// Holds what a console answers to what its description promises: the schemas are strict, so a field that none of them
-// tells of fails as loudly as one that is missing; and the JSON Schema that scripts are given must say the same.
-// Refusals too must have their one shape, and a status that the description lists for the route.
+// Validates console responses against the zod schemas and the published OpenAPI document. The schemas are strict, so
+// unknown fields fail like missing ones. Error responses must have the common format and a status that the route
+// documents.
 
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { z } from 'zod';
@@ -28,7 +28,7 @@ function wrongIn(schema: z.ZodType, value: unknown): string {
   return error === undefined ? '' : z.prettifyError(error);
 }
 
-/** By the description alone, as a generated client would. */
+/** Validates with the OpenAPI document alone, as a generated client would. */
 function complaintOf(row: RouteRow, status: number, answer: unknown): string {
   const path = row.path.replaceAll('/', '~1').replaceAll('{', '%7B').replaceAll('}', '%7D');
   const media = status === 200 ? (row.media ?? 'application/json') : 'application/json';
@@ -41,7 +41,7 @@ function hold(place: string, complaint: string): void {
   if (complaint !== '') throw new Error(`${place}\n${complaint}`);
 }
 
-/** `text`: the body that came. */
+/** Throws unless the response body `text` matches the documented response. */
 export function expectAsDescribed(method: string, path: string, status: number, text: string): void {
   const row = rowOf(method, path);
   const place = `${method} ${path}: ${status} ${text.slice(0, 300)}`;

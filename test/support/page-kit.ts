@@ -123,7 +123,7 @@ export const views: readonly View[] = [
     last: '.last-seen[open] .nodes tbody tr',
     async reach(page, demo) {
       demo.finish();
-      await page.getByText('as it was last seen').click();
+      await page.getByText('Last live view').click();
     },
   },
 ];

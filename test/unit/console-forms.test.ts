@@ -1,4 +1,4 @@
-// Forms of the console's page as texts, and what they ask of the console: a new scenario, and the load as a whole.
+// Tests the parsing of the console's forms for a new scenario and for the total load.
 
 import { describe, expect, it } from 'vitest';
 import { loadOf, readLoad } from '../../tools/console/page/src/load-form.ts';
@@ -12,11 +12,11 @@ describe('a new scenario', () => {
     ['sip:100@pbx.example;transport=tcp', 'pbx-example.yaml'],
     ["curl 'https://my-service.example/x' \\\n  -H 'a: b'", 'my-service-example.yaml'],
     ['my-service', ''],
-  ])('has a file named after its address: %j', (address, file) => {
+  ])('gets a file name from its address: %j', (address, file) => {
     expect(fileFor(address)).toBe(file);
   });
 
-  it('asks for what is written, and says what cannot be', () => {
+  it('builds the request and reports invalid fields', () => {
     const form = { ...emptyForm, address: ' http://a/ ', people: '50', minutes: '0.5', file: 'mine' };
     expect([wrongIn(form), requestOf(form)]).toEqual([{}, { path: 'mine.yaml', address: 'http://a/', endpoints: 50, forMs: 30_000 }]);
     expect(fileOf(emptyForm)).toBe('scenario.yaml');
@@ -26,18 +26,18 @@ describe('a new scenario', () => {
   });
 });
 
-describe('the load as a whole', () => {
+describe('the total load', () => {
   it.each([
     [['50', null, null], { endpoints: 50 }],
     [[null, '2.5', '1h30m'], { rate: 2.5, forMs: 5_400_000 }],
     [['', ' ', '2'], { forMs: 120_000 }],
-  ])('is what the form says: %j', ([endpoints = null, rate = null, length = null], total) => {
+  ])('round-trips between form, request and arguments: %j', ([endpoints = null, rate = null, length = null], total) => {
     expect(readLoad({ endpoints, rate, length })).toEqual({ total, wrong: [] });
     expect(readLoad(loadOf(total))).toEqual({ total, wrong: [] });
     expect(totalIn(['a.yaml', ...totalWords(total)])).toEqual(total);
   });
 
-  it('is as the scenario has it where the form is empty, and nothing where it is nonsense', () => {
+  it('overrides nothing if the form is empty, and reports invalid values', () => {
     expect(readLoad(loadOf())).toEqual({ wrong: [] });
     expect(readLoad({ endpoints: '0', rate: 'x', length: '-1' })).toEqual({ wrong: ['endpoints', 'rate', 'length'] });
     expect(totalIn(['a.yaml', '--users=7'])).toEqual({ endpoints: 7 });

@@ -1,4 +1,4 @@
-// What the console's page makes of the live socket's messages: of one run at a time, whatever comes in which order.
+// Tests the page model: it shows one run at a time, whatever the order of the live messages.
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import { currentMarks, history } from '../../tools/console/page/src/charted-run.ts';
@@ -25,15 +25,15 @@ const isEmpty = (): unknown[] => {
   return [report, events.length, history.length, currentMarks().length];
 };
 
-describe('a run that forms', () => {
-  it('has nothing of the one before, from the moment that it was started', () => {
+describe('a forming run', () => {
+  it('clears the previous run as soon as it is started', () => {
     expect(isEmpty()).toEqual([ended, expect.any(Number), 60, expect.any(Number)]);
     take(forming);
     expect(isEmpty()).toEqual([null, 0, 0, 0]);
     expect(currentModel().live).toBe(null);
   });
 
-  it('has nothing of it either where its swarm is heard first, and keeps what it has when it gets an id', () => {
+  it('clears the previous run on its first state, and keeps its data when it gets an ID', () => {
     take(state(null));
     expect(isEmpty()).toEqual([null, 0, 0, 0]);
     take(feed.timeline(0, 2, true));
@@ -42,10 +42,10 @@ describe('a run that forms', () => {
   });
 });
 
-it('tells which run it left while that was going on, until somebody asks for another', () => {
+it('remembers a run that was replaced while in progress, until the user switches runs', () => {
   const left = () => currentModel().left?.runId ?? null;
   take(state('r2'));
-  expect(left(), 'the one before was over').toBe(null);
+  expect(left(), 'the previous run had ended').toBe(null);
   take(forming);
   take(forming);
   take(state(null));
@@ -56,12 +56,12 @@ it('tells which run it left while that was going on, until somebody asks for ano
   expect(left()).toBe(null);
 });
 
-it('a swarm that is away for a while loses nothing', () => {
+it('keeps its data while the swarm is unreachable', () => {
   take({ ...forming, isForming: false });
   expect(currentModel().report).toBe(ended);
 });
 
-it('the report of another run, told by a console that was restarted, takes the place of all that was known', () => {
+it('replaces all data when a restarted console sends the report of another run', () => {
   const other = { ...ended, run: { ...ended.run, runId: 'r9' } };
   const report = { type: 'report', summary: other, isOneMachine: false } as const;
   take(state(ended.run.runId));
@@ -73,12 +73,12 @@ it('the report of another run, told by a console that was restarted, takes the p
   beginLine();
   take(feed.timeline(0, 7, true));
   take(report);
-  expect(isEmpty(), 'its seconds came before it').toEqual([other, 0, 7, expect.any(Number)]);
+  expect(isEmpty(), 'its timeline arrived before the report').toEqual([other, 0, 7, expect.any(Number)]);
   take({ ...report, summary: { ...ended, run: { ...ended.run, runId: 'r10' } } });
-  expect(history.length, 'they are not those of a third').toBe(0);
+  expect(history.length, 'the timeline is not kept for a third run').toBe(0);
 });
 
-it("a node's own report gives way to the swarm's, and not the other way round", () => {
+it("prefers the swarm's report to a node's local report, in either order", () => {
   const alone = { ...ended, run: { ...ended.run, madeAloneBy: 'node-1' } };
   take({ type: 'report', summary: alone, isOneMachine: false });
   expect(currentModel().report).toBe(ended);
@@ -87,7 +87,7 @@ it("a node's own report gives way to the swarm's, and not the other way round", 
   expect(currentModel().report).toBe(ended);
 });
 
-it('begins on Scoreboard where there is a run to look at, also one that forms or is over, and on Catapult where there is none', () => {
+it('opens on Scoreboard if there is a run in any state, and otherwise on Catapult', () => {
   const landing = () => landingOf(currentModel());
   expect(landing()).toBe('live');
   take(forming);
@@ -95,17 +95,17 @@ it('begins on Scoreboard where there is a run to look at, also one that forms or
   take({ ...forming, isForming: false });
   expect(landing()).toBe('catapult');
   beginLine();
-  expect(landing(), 'nothing was heard yet').toBe(null);
+  expect(landing(), 'no message has arrived yet').toBe(null);
 });
 
-it('says in the title what the run came to, also when nobody was there to say that it ends', () => {
+it('shows the state and outcome of the run in the title', () => {
   const title = () => titleOf(currentModel());
   take(forming);
   expect(title()).toBe('forming · quilt-swarm');
   take(state(ended.run.runId));
   expect(title()).toBe('running · quilt-swarm');
   take({ ...forming, isForming: false });
-  expect(title()).toBe('swarm away · quilt-swarm');
+  expect(title()).toBe('swarm unreachable · quilt-swarm');
   take({ type: 'report', summary: ended, isOneMachine: false });
   expect(title()).toBe('fail · quilt-swarm');
   take({
@@ -116,22 +116,22 @@ it('says in the title what the run came to, also when nobody was there to say th
   expect(title()).toBe('stopped · quilt-swarm');
 });
 
-it('has what is looked at in the title, where that is another than the run that is watched', () => {
+it('shows the open view in the title instead of the watched run', () => {
   change({ reading: 'pass' });
   expect(titleOf(currentModel())).toBe('pass · quilt-swarm');
   change({ reading: null });
   expect(titleOf(currentModel())).toBe('fail · quilt-swarm');
 });
 
-describe('how it stands', () => {
+describe('the run status', () => {
   const session = { version: '1', mode: 'catapult', swarmId: null, canSteer: true } as unknown as SessionView;
   const said = (): string => {
     const model = { ...currentModel(), session };
     return `${standOf(model)}: ${subjectOf(model)}`;
   };
 
-  it('is said alike by header, cards and foot', () => {
-    expect(said(), 'a run of before, and nothing was started').toBe(`over: run ${ended.run.runId} · run over`);
+  it('is consistent in header, cards and footer', () => {
+    expect(said(), 'a previous run, with nothing started').toBe(`over: run ${ended.run.runId} · run over`);
     take(forming);
     expect(said()).toBe('forming: a swarm is forming');
     take({ ...forming, isForming: false });

@@ -1,5 +1,5 @@
-// What the console's API does with requests: wrong ones are told the field and what is allowed, whoever refuses answers
-// in one shape, the live socket too, and tokens open what cookies open and no more.
+// Tests request handling in the console API: validation errors name the field, all errors share one format, also on the
+// live socket, and tokens grant the same access as cookies.
 
 import { afterAll, describe, expect, it } from 'vitest';
 import WebSocket from 'ws';
@@ -9,7 +9,7 @@ import { closeConsoles, consoleLab, type Given, now, type Told } from '../suppor
 const DAY_MS = 86_400_000;
 afterAll(closeConsoles);
 
-describe('a wrong request', () => {
+describe('an invalid request', () => {
   it.each([
     ['POST', '/api/v1/orders', { order: 'stop' }, 'body.mode', /must be/],
     ['POST', '/api/v1/orders', { order: 'stop', mode: 'soon' }, 'body.mode', /must be drain or now/],
@@ -25,36 +25,36 @@ describe('a wrong request', () => {
     ['GET', '/api/v1/timeline?fromMs=soon', undefined, 'query.fromMs', /must be/],
     ['GET', '/api/v1/timeline?from=1', undefined, 'query.from', /is not known here/],
     ['GET', '/api/v1/scenario', undefined, 'query.path', /is missing/],
-  ] as const)('%s %s %j is told the field, and what is allowed', async (method, url, body, key, words) => {
+  ] as const)('%s %s %j is rejected with the field and the allowed values', async (method, url, body, key, words) => {
     const { ask } = await consoleLab();
     const { status, body: told } = await ask(method, url, { body });
     expect(told).toMatchObject({ code: 'QUILT_CONSOLE_REQUEST', key, message: expect.stringMatching(words), hint: expect.any(String) });
     expect(status).toBe(400);
   });
 
-  it('counts what else is wrong', async () => {
+  it('counts further problems', async () => {
     const { ask } = await consoleLab();
     expect((await ask('POST', '/api/v1/plan', { body: {} })).body).toMatchObject({ key: 'body.path', more: 1 });
   });
 });
 
-describe('every refusal has one shape', () => {
+describe('all errors have the same format', () => {
   it.each([
-    ['what is no JSON', 400, 'POST', '/api/v1/orders', { text: '{' }],
+    ['invalid JSON', 400, 'POST', '/api/v1/orders', { text: '{' }],
     ['a body that is too large', 413, 'POST', '/api/v1/orders', { text: JSON.stringify('x'.repeat(600_000)) }],
     ['another media type', 415, 'POST', '/api/v1/orders', { text: 'x', headers: { 'content-type': 'application/xml' } }],
-    ['a route that is not there', 404, 'GET', '/api/v1/nothing', {}],
-    ['the state of things', 409, 'GET', '/api/v1/status', {}],
+    ['an unknown route', 404, 'GET', '/api/v1/nothing', {}],
+    ['a conflict with the current state', 409, 'GET', '/api/v1/status', {}],
     ['a console without a folder', 409, 'GET', '/api/v1/runs', {}],
-    ['an order that cannot be given', 409, 'POST', '/api/v1/orders', { body: { order: 'scale', group: 'a', factor: 1 } }],
-    ['a host of another name', 403, 'GET', '/api/v1/session', { headers: { host: 'evil.example' } }],
+    ['a command that fails', 409, 'POST', '/api/v1/orders', { body: { order: 'scale', group: 'a', factor: 1 } }],
+    ['an unknown Host', 403, 'GET', '/api/v1/session', { headers: { host: 'evil.example' } }],
   ] as const)('%s: %i', async (_name, status, method, url, given: Given) => {
     const { ask, bearer } = await consoleLab();
     const told = await ask(method, url, { ...given, headers: { ...bearer(), ...given.headers } });
     expect([told.status, told.body]).toEqual([status, expect.objectContaining({ code: expect.stringMatching(/^QUILT_/) })]);
   });
 
-  it('codes that are tried too often: 429', async () => {
+  it('too many login attempts: 429', async () => {
     const { ask } = await consoleLab();
     const tried: Told[] = [];
     for (let tries = 0; tries < 11; tries++)
@@ -65,7 +65,7 @@ describe('every refusal has one shape', () => {
 });
 
 describe('the live socket', () => {
-  it('takes a token or the own page, and refuses in words', async () => {
+  it('accepts a token or a same-origin cookie, and rejects with an error body', async () => {
     const { app, bearer, sessions } = await consoleLab('reader');
     const url = (await app.listen({ host: '127.0.0.1', port: 0 })).replace('http', 'ws');
     const connect = (headers: Record<string, string>): Promise<{ status: number; body: string }> =>
@@ -99,24 +99,24 @@ describe('the live socket', () => {
 describe('a token', () => {
   const stop = { order: 'stop', mode: 'now' };
 
-  it('needs no Origin, also for what changes something', async () => {
+  it('needs no Origin, even for modifying requests', async () => {
     const { ask } = await consoleLab();
     expect((await ask('GET', '/api/v1/session')).body).toMatchObject({ canSteer: true });
     expect(await ask('POST', '/api/v1/orders', { body: stop })).toMatchObject({ status: 200, body: { command: 'quilt-swarm stop' } });
   });
 
-  it('does not come from another site', async () => {
+  it('is rejected from another site', async () => {
     const { ask, bearer } = await consoleLab();
     expect((await ask('GET', '/api/v1/session', { headers: { ...bearer(), origin: 'https://evil.example' } })).status).toBe(403);
   });
 
-  it('that only reads changes nothing', async () => {
+  it('that is read-only cannot make changes', async () => {
     const { ask } = await consoleLab('reader');
     expect((await ask('GET', '/api/v1/session')).body).toMatchObject({ canSteer: false });
     expect(await ask('POST', '/api/v1/orders', { body: stop })).toMatchObject({ status: 403, body: { code: 'QUILT_CONSOLE_READS' } });
   });
 
-  it('opens nothing when it is wrong, and hides a cookie that would', async () => {
+  it('that is invalid grants nothing, even with a valid cookie', async () => {
     const { ask, bearer, sessions } = await consoleLab();
     const session = sessions.login(sessions.code('operator')) ?? '';
     const cookie = `quilt_session=${session}`;
@@ -131,14 +131,14 @@ describe('a token', () => {
     expect((await ask('GET', `/api/v1/session?token=${session}`, { headers: {} })).status).toBe(401);
   });
 
-  it('leaves cookies as they were: what they change needs the own Origin', async () => {
+  it('does not affect cookies, which need the same Origin for changes', async () => {
     const { ask, sessions } = await consoleLab();
     const cookie = `quilt_session=${sessions.login(sessions.code('operator'))}`;
     expect((await ask('POST', '/api/v1/orders', { headers: { cookie }, body: stop })).status).toBe(403);
     expect((await ask('POST', '/api/v1/orders', { headers: { cookie, origin: 'http://127.0.0.1' }, body: stop })).status).toBe(200);
   });
 
-  it('ends after a week, or when it says so', async () => {
+  it('expires after a week, or on logout', async () => {
     const { ask, sessions, bearer } = await consoleLab();
     const other = sessions.token('operator');
     expect((await ask('POST', '/api/v1/logout', { headers: bearer(other), body: {} })).status).toBe(200);

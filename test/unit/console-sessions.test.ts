@@ -16,7 +16,7 @@ function lab(keeper?: ReturnType<typeof keptText>) {
 }
 
 describe('links and sessions', () => {
-  it("an operator's code is good once and for ten minutes", () => {
+  it('an operator code is valid once, for ten minutes', () => {
     const { now, sessions } = lab();
     const used = sessions.code('operator');
     const old = sessions.code('operator');
@@ -26,7 +26,7 @@ describe('links and sessions', () => {
     expect(sessions.login(old)).toBeNull();
   });
 
-  it("a reader's code is good again and again, for a week", () => {
+  it('a read-only code is reusable for a week', () => {
     const { now, sessions } = lab();
     const code = sessions.code('reader');
     now.ms += 6 * DAY_MS;
@@ -36,7 +36,7 @@ describe('links and sessions', () => {
     expect(sessions.login(code)).toBeNull();
   });
 
-  it('a session ends after twelve hours, at logout, and when too many are newer', () => {
+  it('a session ends after twelve hours, on logout, or when newer sessions exceed the limit', () => {
     const { now, sessions } = lab();
     const code = sessions.code('reader');
     const tokens = Array.from({ length: 65 }, () => sessions.login(code) ?? '');
@@ -48,7 +48,7 @@ describe('links and sessions', () => {
     expect(sessions.roleOf(tokens[2])).toBeNull();
   });
 
-  it('outlives its server as hashes, in a file of its owner', () => {
+  it('a session survives a restart, stored as a hash in an owner-only file', () => {
     const path = join(folder, 'new', 'sessions.json');
     const keeper = keptText(path, (message) => expect.fail(message));
     const { sessions } = lab(keeper);
@@ -64,10 +64,10 @@ describe('links and sessions', () => {
 
   it.each([
     ['nonsense', '{'],
-    ['another thing', '[1, null]'],
-    ['rows of other shapes', '{"codes": 3, "sessions": [null, 1, ["x"], ["00", {"role": "operator", "untilMs": 9e15}], [0, {}]]}'],
+    ['another JSON type', '[1, null]'],
+    ['malformed rows', '{"codes": 3, "sessions": [null, 1, ["x"], ["00", {"role": "operator", "untilMs": 9e15}], [0, {}]]}'],
     ['nothing', 'null'],
-  ])('forgets what cannot be read: %s', (_name, text) => {
+  ])('discards an unreadable store: %s', (_name, text) => {
     const path = join(folder, 'bad.json');
     writeFileSync(path, text);
     const { sessions } = lab(keptText(path, (message) => expect.fail(message)));
@@ -75,7 +75,7 @@ describe('links and sessions', () => {
     expect(sessions.roleOf(sessions.login(sessions.code('operator')) ?? '')).toBe('operator');
   });
 
-  it('goes on where nothing can be kept, and says so once', () => {
+  it('keeps working if the store is not writable, and warns once', () => {
     const said: string[] = [];
     writeFileSync(join(folder, 'file'), '');
     const { sessions } = lab(keptText(join(folder, 'file', 'sessions.json'), (message) => said.push(message)));

@@ -1,4 +1,4 @@
-// What the page is told of nodes: figures as short as they mean something, and nothing running on who is gone.
+// Tests the node rows of the live state: values are rounded, and departed nodes have no active load.
 
 import { expect, it } from 'vitest';
 import type { NodeHealth } from '../../node/runtime/collector.ts';
@@ -30,7 +30,7 @@ const nodeIn = (state: StatusNode['state']): StatusNode => ({
   health,
 });
 
-it('a node that is gone has what it did, and runs nothing', () => {
+it('a lost or departed node keeps its totals and has no active load', () => {
   const status = {
     swarmId: 's',
     runId: 'r',
