@@ -1,5 +1,5 @@
-// How people, Windows and spreadsheets save files: of each nature of content, a table of ways to write the same thing.
-// A kind of file (file-kinds.ts) says which natures it has, and is read in all of their ways.
+// The ways in which users, Windows and spreadsheets save files. Each content type has a table of variants that encode
+// the same content. A file kind (file-kinds.ts) lists its content types, and is tested with all their variants.
 
 import { gzipSync } from 'node:zlib';
 import { strToU8, zipSync } from 'fflate';
@@ -9,15 +9,18 @@ import { chunk, type WavRecipe, wav } from '../support/wav-files.ts';
 /** The first row names the columns. */
 export type Rows = readonly (readonly string[])[];
 
-/** A sample in the form in which its variants are made. */
+/** The sample of each content type, from which its variants are generated. */
 export interface Samples {
-  /** With \n as line end, the last one included. */
+  /**
+   * Text with
+   *  line endings, including a final one.
+   */
   readonly text: string;
   readonly csv: Rows;
   readonly workbook: Rows;
-  /** A scenario, for the spellings of its numbers and times. */
+  /** A scenario, for the spellings of its numbers and durations. */
   readonly words: string;
-  /** A tone, by its frequency. */
+  /** The frequency of a tone. */
   readonly speech: number;
   /** Sequence numbers of RTP packets. */
   readonly capture: readonly number[];
@@ -32,22 +35,22 @@ const text: Ways<string> = {
   'byte order mark': (text) => utf8(`\ufeff${text}`),
   'two byte order marks': (text) => utf8(`\ufeff\ufeff${text}`),
   'UTF-16': (text) => utf16(`\ufeff${text}`),
-  'UTF-16, big end first': (text) => utf16(`\ufeff${text}`).swap16(),
-  'UTF-16 without a mark': utf16,
+  'UTF-16, big-endian': (text) => utf16(`\ufeff${text}`).swap16(),
+  'UTF-16 without a byte order mark': utf16,
   'windows-1252': (text) => Buffer.from(text, 'latin1'),
   CRLF: (text) => utf8(text.replaceAll('\n', '\r\n')),
   CR: (text) => utf8(text.replaceAll('\n', '\r')),
-  'no last line end': (text) => utf8(text.trimEnd()),
+  'no final line ending': (text) => utf8(text.trimEnd()),
   'empty lines at the end': (text) => utf8(`${text}\n\n`),
   'a final Ctrl-Z': (text) => utf8(`${text}\u001a`),
   'CRLF and Ctrl-Z': (text) => utf8(`${text.replaceAll('\n', '\r\n')}\u001a`),
 };
 
-/** What spreadsheets have around a table and in it, whatever they save it as. */
+/** Extra content that spreadsheets have around and inside a table, in any file format. */
 const sheets: Readonly<Record<string, (rows: Rows) => Rows>> = {
   'a title above': (rows) => [['Users of March'], [], ...rows],
   'empty rows': ([header = [], ...rows]) => [header, [], ...rows.flatMap((row) => [row, header.map(() => '')]), []],
-  'empty columns at both sides': (rows) => rows.map((row) => ['', ...row, '', '']),
+  'empty columns on both sides': (rows) => rows.map((row) => ['', ...row, '', '']),
 };
 
 const quoted = (cell: string): string => `"${cell.replaceAll('"', '""')}"`;
@@ -55,24 +58,24 @@ const quotedIfNeeded = (cell: string): string => (/[",;\t|\n]/.test(cell) ? quot
 export const csvText = (rows: Rows, separator = ',', quote = quotedIfNeeded): string =>
   rows.map((row) => `${row.map(quote).join(separator)}\n`).join('');
 
-/** Around each cell, outside of its quotes where it has some. */
+/** Adds padding around each cell, outside any quotes. */
 const edged =
   (before: string, after: string) =>
   (rows: Rows): Uint8Array =>
     utf8(csvText(rows, ',', (cell) => `${before}${quotedIfNeeded(cell)}${after}`));
 
 const csv: Ways<Rows> = {
-  'blanks around': edged(' ', '  '),
-  'no-break spaces around': edged('\u00a0', '\u202f'),
-  'marks that nobody sees': edged('\u200b', '\ufeff'),
+  'surrounding spaces': edged(' ', '  '),
+  'surrounding no-break spaces': edged('\u00a0', '\u202f'),
+  'invisible characters': edged('\u200b', '\ufeff'),
   ...Object.fromEntries(Object.entries(sheets).map(([name, edit]) => [name, (rows: Rows) => utf8(csvText(edit(rows)))])),
   semicolons: (rows) => utf8(csvText(rows, ';')),
   tabs: (rows) => utf8(csvText(rows, '\t')),
   bars: (rows) => utf8(csvText(rows, '|')),
   'a sep= line': (rows) => utf8(`sep=;\r\n${csvText(rows, ';').replaceAll('\n', '\r\n')}`),
-  'a sep= line behind a mark': (rows) => utf8(`\ufeffsep=\t\n${csvText(rows, '\t')}`),
+  'a sep= line after a byte order mark': (rows) => utf8(`\ufeffsep=\t\n${csvText(rows, '\t')}`),
   'quotes everywhere': (rows) => utf8(csvText(rows, ',', quoted)),
-  'quotes and blanks': (rows) => utf8(csvText(rows, ', ', quoted)),
+  'quotes and spaces': (rows) => utf8(csvText(rows, ', ', quoted)),
   "Excel's Unicode text": (rows) => utf16(`\ufeff${csvText(rows, '\t').replaceAll('\n', '\r\n')}`),
 };
 
@@ -80,7 +83,7 @@ const MAIN = 'http://schemas.openxmlformats.org/spreadsheetml/2006/main';
 const RELATIONS = 'http://schemas.openxmlformats.org/officeDocument/2006/relationships';
 const xmlText = (cell: string): string => cell.replaceAll('&', '&amp;').replaceAll('<', '&lt;');
 
-/** `prefix`: of the names in its sheet; some programs write `x:row`. */
+/** `prefix` is the XML namespace prefix in the sheet; some programs write `x:row`. */
 function workbook(rows: Rows, { prefix = '', isShared = false, sheet = 'Sheet1', before = '' } = {}): Uint8Array {
   const texts = [...new Set(rows.flat())];
   const tag = (name: string, inner: string, attributes = ''): string => `<${prefix}${name}${attributes}>${inner}</${prefix}${name}>`;
@@ -106,11 +109,11 @@ function workbook(rows: Rows, { prefix = '', isShared = false, sheet = 'Sheet1',
 
 const workbooks: Ways<Rows> = {
   ...Object.fromEntries(Object.entries(sheets).map(([name, edit]) => [name, (rows: Rows) => workbook(edit(rows))])),
-  'as it should be': (rows) => workbook(rows),
-  'blanks and marks around': (rows) => workbook(rows.map((row) => row.map((cell) => `\u200b\u00a0 ${cell}\u202f `))),
-  'texts that cells share': (rows) => workbook(rows, { isShared: true }),
-  'names with a prefix': (rows) => workbook(rows, { prefix: 'x:' }),
-  'a hidden sheet before': (rows) => workbook(rows, { before: '<sheet name="Lists" sheetId="2" state="hidden" r:id="rId1"/>' }),
+  plain: (rows) => workbook(rows),
+  'surrounding spaces and invisible characters': (rows) => workbook(rows.map((row) => row.map((cell) => `\u200b\u00a0 ${cell}\u202f `))),
+  'shared strings': (rows) => workbook(rows, { isShared: true }),
+  'namespace prefixes': (rows) => workbook(rows, { prefix: 'x:' }),
+  'a hidden first sheet': (rows) => workbook(rows, { before: '<sheet name="Lists" sheetId="2" state="hidden" r:id="rId1"/>' }),
 };
 
 const spelled =
@@ -122,23 +125,23 @@ const spelled =
   };
 
 const words: Ways<string> = {
-  'blanks before units': spelled(/\b(\d+)(s|%)/g, '$1 $2'),
+  'spaces before units': spelled(/\b(\d+)(s|%)/g, '$1 $2'),
   'long units': spelled(/\b(\d+)s\b/g, '$1sec'),
   'units in capitals': spelled(/\b(\d+)s\b/g, '$1S'),
   'numbers in quotes': spelled(/: (\d+)([, \n])/g, ": '$1'$2"),
   'thousands as 1k': spelled(/\b(\d)000\b/g, '$1k'),
   'thousands with underscores': spelled(/\b(\d)000\b/g, '$1_000'),
   'thousands with apostrophes': spelled(/: (\d)000\b/g, ": '$1''000'"),
-  'thousands with blanks': spelled(/: (\d)000\b/g, ': $1 000'),
+  'thousands with spaces': spelled(/: (\d)000\b/g, ': $1 000'),
   'yes for true': spelled(/\btrue\b/g, 'yes'),
   'off for false': spelled(/\bfalse\b/g, 'Off'),
-  'no-break spaces behind colons': spelled(/: (?=\w)/g, ':\u00a0'),
+  'no-break spaces after colons': spelled(/: (?=\w)/g, ':\u00a0'),
   'no-break spaces in the indentation': spelled(/^ {2}/gm, '\u00a0\u00a0'),
-  'the fences of a chat': spelled(/^[\s\S]*$/, '```yaml\n$&```\n'),
+  'Markdown code fences': spelled(/^[\s\S]*$/, '```yaml\n$&```\n'),
   behaviour: spelled(/behavior/g, 'behaviour'),
 };
 
-/** A second of a tone, as loud in every format. */
+/** Returns one second of a tone, with the same amplitude in every format. */
 function tone(frequency: number, recipe: WavRecipe & { readonly write: (bytes: DataView, at: number, level: number) => void }): Uint8Array {
   const { rateHz = 8000, bits = 16, channels = 1, write } = recipe;
   const data = new DataView(new ArrayBuffer((rateHz * channels * bits) / 8));
@@ -167,20 +170,20 @@ const speech: Ways<number> = {
     }),
   '32 bits': (hz) => tone(hz, { bits: 32, write: (view, at, level) => view.setInt32(at, level * 2_147_483_647, true) }),
   floats: (hz) => tone(hz, { code: 3, bits: 32, write: (view, at, level) => view.setFloat32(at, level, true) }),
-  'long floats': (hz) => tone(hz, { code: 3, bits: 64, write: (view, at, level) => view.setFloat64(at, level, true) }),
+  '64-bit floats': (hz) => tone(hz, { code: 3, bits: 64, write: (view, at, level) => view.setFloat64(at, level, true) }),
   stereo: (hz) => tone(hz, { channels: 2, rateHz: 44_100, write: whole16 }),
   'the extensible header': (hz) => tone(hz, { code: 0xfffe, write: whole16 }),
-  'a recorder that was killed': (hz) => tone(hz, { dataSize: 0, write: whole16 }),
-  'a list of titles before': (hz) => tone(hz, { before: chunk('LIST', utf8('INFOISFT')), write: whole16 }),
+  'a header without a data size': (hz) => tone(hz, { dataSize: 0, write: whole16 }),
+  'a leading LIST chunk': (hz) => tone(hz, { before: chunk('LIST', utf8('INFOISFT')), write: whole16 }),
 };
 
 const NANOSECONDS = { magic: 0xa1b23c4d };
 const capture: Ways<readonly number[]> = {
   pcap: (packets) => classic(call(packets)),
-  'pcap, big end first': (packets) => classic(call(packets), { isLittle: false }),
+  'pcap, big-endian': (packets) => classic(call(packets), { isLittle: false }),
   'pcap in nanoseconds': (packets) => classic(call(packets, undefined, 1_000_000), NANOSECONDS),
   pcapng: (packets) => nextGeneration(call(packets)),
-  'pcapng, big end first, in nanoseconds': (packets) =>
+  'pcapng, big-endian, in nanoseconds': (packets) =>
     nextGeneration(call(packets, undefined, 1_000_000), { isLittle: false, resolution: 9 }),
   'pcap.gz': (packets) => gzipSync(classic(call(packets))),
   'pcapng.gz': (packets) => gzipSync(nextGeneration(call(packets))),

@@ -1,5 +1,6 @@
-// What every metric source of the registry must do, on its stand-in (test/support/source-lab.ts); then what the
-// vendors' APIs have of their own. Real atop and Prometheus are in test/long/metric-sources.test.ts.
+// Tests the behavior that every registered metric source must have, against its mock server
+// (test/support/source-lab.ts), and then the specifics of each provider's API. Real atop and Prometheus are tested in
+// test/long/metric-sources.test.ts.
 
 import { describe, expect, it } from 'vitest';
 import { ANSWER_MIB_MAX } from '../../node/metrics/kit/ask.ts';
@@ -27,16 +28,16 @@ const gapsOf = ({ missing }: SourceReading): string => missing.map(({ text }) =>
 const timesOf = ({ series }: SourceReading): number[] => [...new Set(series.flatMap(({ atMs }) => atMs))];
 
 describe.each(pulledSources)('the source $name', ({ name }) => {
-  it("tells of the host in the run's time, also by a clock that is said to be off", async () => {
+  it("reports the host's data in run time, also with a configured clock offset", async () => {
     const reading = await (await openSourceLab(name, { aheadMs: -90_000 })).pull({ clockAhead: -90_000 });
     expect(reading.missing).toEqual([]);
     expect(timesOf(reading)).toEqual([SAMPLE_MS]);
     for (const { tags } of reading.series) expect(Object.values(tags)).toContain('web-1');
   });
 
-  it('says that it has nothing for another day', async () => {
+  it('reports that it has no data for another day', async () => {
     const reading = await (await openSourceLab(name)).pull({ clockAhead: 86_400_000 });
-    expect(reading).toMatchObject({ series: [], markers: [], missing: [{ text: 'it has nothing for the time of the run' }] });
+    expect(reading).toMatchObject({ series: [], markers: [], missing: [{ text: 'no data for the time range of the run' }] });
   });
 });
 
@@ -48,19 +49,19 @@ describe.each(Object.keys(APIS))('the server of %s', (name) => {
   });
 
   it.each<[string, Required<LabInit>['instead'], number]>([
-    ['no answer', (response) => response.destroy(), 1],
-    ['refused (HTTP 401): bad [secret]', (response) => response.writeHead(401).end(`{"message":"bad ${KEY}"}`), 1],
+    ['no response', (response) => response.destroy(), 1],
+    ['rejected (HTTP 401): bad [secret]', (response) => response.writeHead(401).end(`{"message":"bad ${KEY}"}`), 1],
     ['rate-limited', (response) => response.writeHead(429).end(), 3],
     ['HTTP 429', (response) => response.writeHead(429, { 'retry-after': '3600' }).end(), 1],
     ['redirects', (response) => response.writeHead(307, { location: '/login' }).end(), 1],
-    ['the answer is not one of', (response) => response.end('<html>'), 1],
-  ])('is the gap "%s"', async (words, instead, questions) => {
+    ['the response is not a valid', (response) => response.end('<html>'), 1],
+  ])('reports the gap "%s"', async (words, instead, questions) => {
     const lab = await openSourceLab(name, { instead });
     expect(gapsOf(await lab.pull())).toContain(words);
     expect(lab.asked).toHaveLength(questions);
   });
 
-  it('is asked again when it says', async () => {
+  it('is retried after the time in Retry-After', async () => {
     const lab = await openSourceLab(name, {
       instead: (response, count) => count === 2 && response.writeHead(429, { 'retry-after': '7' }).end(),
     });
@@ -68,17 +69,17 @@ describe.each(Object.keys(APIS))('the server of %s', (name) => {
     expect(lab.waitsMs).toEqual([7000]);
   });
 
-  it('is left at the deadline', async () => {
+  it('is abandoned at the deadline', async () => {
     const lab = await openSourceLab(name, {
       instead: (response, count): unknown => count === 2 && response.write('[', () => lab.endTime()),
     });
-    expect(gapsOf(await lab.pull())).toMatch(/^too slow: not done within 1m.*$/);
+    expect(gapsOf(await lab.pull())).toMatch(/^too slow: did not finish within 1m.*$/);
   });
 });
 
 const windowSources = (await loadMetricSources()).filter((source) => source.kind === 'windows');
 
-it.each(windowSources)('the source $name tells the same of windows in any order', (source) => {
+it.each(windowSources)('the source $name gives the same result for windows in any order', (source) => {
   const windows = [4, 5, 6, 7].flatMap((number): [string, Window][] => {
     const window = makeWindow({ number, startMs: number * 1000, load: [{}] });
     const drops = { metric: 'host_udp_drops', tags: { host: 'web-1' }, data: { kind: 'counter', sum: number } } as const;
@@ -98,16 +99,16 @@ it.each(windowSources)('the source $name tells the same of windows in any order'
   expect(back).toEqual(forth);
 });
 
-it('a huge answer costs its query and no other', async () => {
+it('a huge response fails only its own query', async () => {
   const lab = await openSourceLab('prometheus', {
     instead: (response, count) => count === 2 && response.end(Buffer.alloc(ANSWER_MIB_MAX * 2 ** 20 + 1)),
   });
   const reading = await lab.pull();
-  expect(gapsOf(reading)).toBe('the answer is larger than 16 MiB: ask for less; missing: host_cpu');
+  expect(gapsOf(reading)).toBe('the response is larger than 16 MiB: narrow the query; missing: host_cpu');
   expect(reading.series).toHaveLength(7);
 });
 
-it("atop's fields become shares and rates", async () => {
+it("atop's fields become ratios and rates", async () => {
   const lab = await openSourceLab('atop');
   expect(Object.fromEntries((await lab.pull()).series.map(({ name, values }) => [name, values[0]]))).toEqual({
     host_cpu: 0.5,
@@ -118,11 +119,11 @@ it("atop's fields become shares and rates", async () => {
     host_net_in: 4000,
     host_net_out: 8000,
   });
-  expect(gapsOf(await lab.pull({ from: `${lab.from}.gone` }))).toBe('there is no such file');
-  expect(gapsOf(await lab.pull({ from: import.meta.filename }))).toContain('neither a raw log');
+  expect(gapsOf(await lab.pull({ from: `${lab.from}.gone` }))).toBe('the file does not exist');
+  expect(gapsOf(await lab.pull({ from: import.meta.filename }))).toContain('neither an atop raw log');
 });
 
-it('Sensu is read page by page: changes of status, points in any unit of time, and what it forgot', async () => {
+it('Sensu is read page by page, with status changes, timestamps in any unit, and a gap for expired history', async () => {
   const history = Array.from({ length: 21 }, (_, index) => ({ status: index < 10 ? 0 : 2, executed: T0_S + 40 + index }));
   const points = [1, 1e3, 1e6, 1e9].map((scale, value) => ({ name: 'queue', value, timestamp: (T0_S + 1 + value) * scale, tags: null }));
   const lab = await openSourceLab('sensu', {
@@ -145,7 +146,7 @@ it.each([
   ['influxdb_line', 'disk,mount=/ used=7.5,kind="ssd" 1769860801', 'disk.used', { mount: '/' }],
   ['nagios_perfdata', "OK - free=3 | 'disk used'=7.5MB;80;90", 'disk used', {}],
   ['prometheus_text', '# TYPE disk_used gauge\ndisk_used{mount="/a b"} 7.5\n', 'disk_used', { mount: '/a b' }],
-])('an event that Sensu stored has its metrics as %s', async (format, output, name, tags) => {
+])('reads the metrics of a stored Sensu event in the format %s', async (format, output, name, tags) => {
   const check = { metadata: { name: 'disk' }, executed: T0_S + 1, output, output_metric_format: format };
   const lab = await openSourceLab('sensu', {
     instead: (response) => response.end(JSON.stringify([{ entity: { metadata: { name: 'db' } }, check }])),
@@ -153,7 +154,7 @@ it.each([
   expect((await lab.pull()).series).toEqual([{ name, unit: 'count', tags: { host: 'db', ...tags }, atMs: [1000], values: [7.5] }]);
 });
 
-it('New Relic gives deployments, percentiles and facets in at most 366 buckets, and refuses with status 200', async () => {
+it('New Relic returns deployments, percentiles and facets in at most 366 buckets, and errors with status 200', async () => {
   const row = {
     beginTimeSeconds: T0_S,
     endTimeSeconds: T0_S + 120,
@@ -170,11 +171,11 @@ it('New Relic gives deployments, percentiles and facets in at most 366 buckets, 
   expect(JSON.parse(lab.asked[2]!.body).variables.nrql).toBe(`${query}\nSINCE ${T0_MS} UNTIL ${toMs} TIMESERIES 120 seconds`);
   expect(markers).toEqual([{ atMs: SAMPLE_MS, kind: 'deployment', text: 'deployment shop 1.2' }]);
   expect(series).toMatchObject([{ values: [1] }, { tags: { facet: 'shop, eu', column: 'percentile.duration 99' }, values: [3] }]);
-  expect(gapsOf(await lab.pull({ from: '43' }))).toBe('it refuses: Access denied');
+  expect(gapsOf(await lab.pull({ from: '43' }))).toBe('the query was rejected: Access denied');
 });
 
-it('names what Prometheus lacks, where it has the rest', async () => {
+it('names the query that Prometheus has no samples for, if it has the others', async () => {
   const lab = await openSourceLab('prometheus', { instead: (response, count) => count === 2 && response.end('{"data":{"result":[]}}') });
   const reading = await lab.pull({ queries: [{ name: 'queue', query: 'queue', unit: 'count' }] });
-  expect(gapsOf(reading)).toBe('no samples of queue in the time of the run');
+  expect(gapsOf(reading)).toBe('no samples of queue during the run');
 });

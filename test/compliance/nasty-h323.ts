@@ -1,5 +1,5 @@
-// The H.323 side of the nasty server when it behaves: our own stack, on a connection that the server has accepted. It
-// answers the call at once, and wants media where the server echoes datagrams.
+// The H.323 side of the misbehaving server in its well-behaved mode: our own stack, on a connection that the server has
+// accepted. It answers the call immediately, and requests media on the port where the server echoes datagrams.
 
 import type { Socket } from 'node:net';
 import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
@@ -10,7 +10,7 @@ import { createTimers } from '../../node/worker/timers.ts';
 
 const host = '127.0.0.1';
 
-/** Version 3 of TPKT. */
+/** Detects TPKT version 3. */
 export const isH323 = (first: Buffer): boolean => first[0] === 3 && first[1] === 0;
 
 export async function answerH323(socket: Socket, first: Buffer, port: number): Promise<void> {
@@ -26,7 +26,7 @@ export async function answerH323(socket: Socket, first: Buffer, port: number): P
       return { port, close: () => {} };
     },
   };
-  // Only a gatekeeper would need it.
+  // Only a gatekeeper would need the UDP network.
   const network = {} as UdpNetwork;
   const clock = createTimers({ nowMs: monotonicNowMs, onFired: () => {}, onFault: () => socket.destroy() });
   const stack = createH323Stack({

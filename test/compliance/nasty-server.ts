@@ -1,7 +1,7 @@
-// A server that is everything a target may be: well-behaved (HTTP, WebSocket, SIP, H.323, WHEP, or an echo, by what the
-// client says first), silent, resetting, talking rubbish, stopping half way. It knows how many connections it holds, so
-// a test can tell whether a client left any behind. On the same port it takes datagrams and echoes them, which is also
-// where its calls want media.
+// A server that can behave in every way that a target might: correctly (HTTP, WebSocket, SIP, H.323, WHEP or echo,
+// chosen by the client's first bytes), silently, by resetting, by sending garbage, or by stopping halfway. It counts
+// its open connections, so that a test can check whether a client leaked any. It also echoes datagrams on the same
+// port, which its calls use for media.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -19,7 +19,7 @@ export type Mood = (typeof moods)[number];
 export interface NastyServer {
   readonly port: number;
   mood: Mood;
-  /** Connections and datagrams accepted since the start, and connections open now. */
+  /** The number of connections and datagrams accepted since the start, and of connections that are open now. */
   readonly accepted: () => number;
   readonly open: () => number;
   readonly close: () => Promise<void>;

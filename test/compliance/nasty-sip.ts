@@ -1,10 +1,9 @@
-// The well-behaved SIP peer of the nasty server: answers what a stream brings, one response for each request, with the
-// least that RFC 3261 and 3264 ask for. Written by hand and not with our codec, so that both do not share their
-// mistakes.
+// The well-behaved SIP peer of the misbehaving server. It sends one response to each request on a stream, with the
+// minimum that RFC 3261 and RFC 3264 require. It is written without our codec, so that the two cannot share a bug.
 
 const headerIn = (request: string, name: string): string => new RegExp(`^${name}:\\s*(.*)$`, 'im').exec(request)?.[1]?.trim() ?? '';
 
-/** Responses to the requests in `text`; media is wanted at `port` of 127.0.0.1. */
+/** Returns the responses to the requests in `text`. The SDP requests media at `port` on 127.0.0.1. */
 export function sipAnswer(text: string, port: number): string {
   const requests = text.split(/^(?=[A-Z]+ \S+ SIP\/2\.0\r\n)/m);
   return requests.map((request) => (request.startsWith('ACK ') ? '' : respond(request, port))).join('');

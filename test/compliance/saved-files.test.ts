@@ -1,5 +1,5 @@
-// Files as people save them: each kind is understood in every way of saving it as it is in the plain one, or refused with
-// the cause and what to do.
+// Tests files as users save them. Every variant of a file kind must be read like the plain form, or be rejected with
+// the cause and a hint.
 
 import { describe, expect, it } from 'vitest';
 import { FILE_KINDS, type FileKind } from './file-kinds.ts';
@@ -18,7 +18,7 @@ function savedIn<Nature extends keyof Samples>(nature: Nature, { samples }: File
 
 const waysOf = (kind: FileKind): Saved[] => (Object.keys(VARIANTS) as (keyof Samples)[]).flatMap((nature) => savedIn(nature, kind));
 
-/** As it should be: plain text, or the first way of what is none. */
+/** Returns the plain form: unmodified text, or the first variant of a binary format. */
 function plain(kind: FileKind): Uint8Array {
   const { text, csv } = kind.samples;
   if (text !== undefined) return Buffer.from(text);

@@ -1,5 +1,5 @@
-// Plays the same journeys by the http type, by Chromium and by curl against one server that writes down what it gets.
-// What the server sees must be the same; where it is not, the difference stands in the list below with its reason.
+// Runs the same journeys with the http endpoint type, Chromium and curl against one server that records the requests.
+// The server must see the same requests, except for the differences that are listed below with their reasons.
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,31 +16,31 @@ const file = join(mkdtempSync(join(tmpdir(), 'quilt-oracle-')), 'a photo "é".pn
 writeFileSync(file, Buffer.from([137, 80, 78, 71, 13, 10, 26, 10, 0]));
 
 const journeys: Readonly<Record<string, readonly Step[]>> = {
-  'logs in by a form': [
+  'logs in with a form': [
     { to: 'one/login', method: 'POST', form: { user: 'ann+test@example.com', password: 'pa ss&wörd=1', remember: ['yes', 'no'] } },
     { to: 'one/orders' },
     { to: 'two/api' },
   ],
-  'is sent elsewhere after a POST': ['301', '302', '303', '307', '308'].map((status) => ({
+  'is redirected after a POST': ['301', '302', '303', '307', '308'].map((status) => ({
     to: `one/${status}`,
     method: 'POST',
     form: { a: '1' },
   })),
-  'is sent elsewhere after a PUT': ['301', '302', '303', '307', '308'].map((status) => ({
+  'is redirected after a PUT': ['301', '302', '303', '307', '308'].map((status) => ({
     to: `one/${status}`,
     method: 'PUT',
     text: 'new',
   })),
-  'is sent elsewhere after a DELETE': ['301', '302', '303', '307'].map((status) => ({ to: `one/${status}`, method: 'DELETE' })),
-  'is sent to other hosts': [
+  'is redirected after a DELETE': ['301', '302', '303', '307'].map((status) => ({ to: `one/${status}`, method: 'DELETE' })),
+  'is redirected to other hosts': [
     { to: 'one/elsewhere' },
     { to: 'one/protocol-relative' },
     { to: 'one/odd' },
     { to: 'one/a/b/dots' },
     { to: 'one/dots' },
   ],
-  'has cookies of a domain': [{ to: 'login/sso' }, { to: 'login/again' }, { to: 'www/shop' }, { to: 'other/shop' }],
-  'has cookies of paths and times': [
+  'has domain cookies': [{ to: 'login/sso' }, { to: 'login/again' }, { to: 'www/shop' }, { to: 'other/shop' }],
+  'has cookies with paths and expiry times': [
     { to: 'one/many' },
     { to: 'one/' },
     { to: 'one/x' },
@@ -49,14 +49,14 @@ const journeys: Readonly<Record<string, readonly Step[]>> = {
     { to: 'one/logout' },
     { to: 'one/x/' },
   ],
-  'is offered cookies of others': [{ to: 'other/foreign' }, { to: 'other/' }, { to: 'one/' }],
-  'asks for odd addresses': [
+  'is offered cookies of other domains': [{ to: 'other/foreign' }, { to: 'other/' }, { to: 'one/' }],
+  'requests unusual URLs': [
     { to: 'one/a b/"c"<d>`e`{f}|g^h\\i?q="x"<y>`z`{w}|v^u\\t\'s#top' },
     { to: 'one/grüße/%7Euser/%zz/a+b?x=grüße&y=%C3%A9&z=a+b' },
     { to: 'one/a/../b/./c//d' },
     { to: 'one?q=1' },
   ],
-  'searches by a form': [{ to: 'one/search', form: { q: 'R&D #1 ~ grüße', page: '2' } }],
+  'searches with a form': [{ to: 'one/search', form: { q: 'R&D #1 ~ grüße', page: '2' } }],
   'uploads a file': [{ to: 'one/upload', method: 'POST', form: { title: 'Entwurf "é"' }, files: { photo: file } }],
   'keeps its connection': [
     { to: 'one/a' },
@@ -69,7 +69,7 @@ const journeys: Readonly<Record<string, readonly Step[]>> = {
     { to: 'one/close' },
     { to: 'one/d' },
   ],
-  'is offered odd cookies': [
+  'is offered unusual cookies': [
     { to: 'one/odd-cookies' },
     { to: 'one/' },
     { to: 'one/x' },
@@ -77,7 +77,7 @@ const journeys: Readonly<Record<string, readonly Step[]>> = {
     { to: 'one/again' },
     { to: 'one/' },
   ],
-  'is sent to odd places': [
+  'is redirected to unusual locations': [
     'no-location',
     'empty-location',
     'query-only',
@@ -93,10 +93,10 @@ const journeys: Readonly<Record<string, readonly Step[]>> = {
 
 interface Difference {
   readonly from: 'chromium' | 'curl';
-  /** In these journeys only. */
+  /** Restricts the difference to these journeys. */
   readonly journeys?: readonly string[];
   readonly why: string;
-  /** What is left to compare, of theirs and of ours; nothing when missing. */
+  /** Normalizes both sides before the comparison. Without it, nothing is compared. */
   readonly rest?: (seen: Seen) => Seen;
 }
 
@@ -108,8 +108,8 @@ const allowed: readonly Difference[] = [
   },
   {
     from: 'chromium',
-    journeys: ['is offered odd cookies'],
-    why: 'a cookie with a new value goes to the end; RFC 6265, 5.3, keeps its place',
+    journeys: ['is offered unusual cookies'],
+    why: 'moves a cookie with a new value to the end; RFC 6265, 5.3, keeps its position',
     rest: sortedCookies,
   },
   {
@@ -119,22 +119,22 @@ const allowed: readonly Difference[] = [
   },
   {
     from: 'curl',
-    journeys: ['is sent to other hosts', 'searches by a form'],
+    journeys: ['is redirected to other hosts', 'searches with a form'],
     why: 'writes escapes in lower case and escapes fewer characters',
     rest: (seen) => ({ ...seen, request: decodeURIComponent(seen.request.replaceAll('+', ' ')) }),
   },
-  { from: 'curl', journeys: ['asks for odd addresses'], why: 'sends what is typed, escaped or not' },
+  { from: 'curl', journeys: ['requests unusual URLs'], why: 'sends the URL as typed, escaped or not' },
   {
     from: 'curl',
-    journeys: ['is sent elsewhere after a PUT', 'is sent elsewhere after a DELETE'],
-    why: 'a method that is given by -X is used for all requests that follow, without a body',
+    journeys: ['is redirected after a PUT', 'is redirected after a DELETE'],
+    why: 'uses a method given with -X for all following requests, without a body',
   },
   {
     from: 'curl',
-    journeys: ['is offered cookies of others', 'is offered odd cookies'],
-    why: 'knows no cookie without a name and no SameSite, and takes only some loopback addresses for safe',
+    journeys: ['is offered cookies of other domains', 'is offered unusual cookies'],
+    why: 'supports neither nameless cookies nor SameSite, and treats only some loopback addresses as secure',
   },
-  { from: 'curl', journeys: ['is sent to odd places'], why: 'follows 300 and takes a backslash for a letter' },
+  { from: 'curl', journeys: ['is redirected to unusual locations'], why: 'follows 300 and treats a backslash as an ordinary character' },
 ];
 
 function sortedCookies(seen: Seen): Seen {
@@ -142,8 +142,8 @@ function sortedCookies(seen: Seen): Seen {
 }
 
 /**
- * Chromium makes another connection when the last answer's is not free yet, now here and now there: it can do what it did
- * in one play, and reuse what it reused in any.
+ * Chromium sometimes opens another connection because the previous one is not free yet. The journey is therefore
+ * repeated, and Chromium may match in any one attempt, or in its best reuse over all attempts.
  */
 const CHROMIUM_PLAYS_MAX = 10;
 const connectionsIn = (seen: readonly Seen[]): string => seen.map(({ connection }) => connection).join();
@@ -179,7 +179,7 @@ describe.skipIf(need.isMissing)(need.title('the http type, Chromium and curl'), 
     return recorder.take();
   };
 
-  it.each(Object.entries(journeys))('a person who %s', async (journey, steps) => {
+  it.each(Object.entries(journeys))('a user who %s', async (journey, steps) => {
     const own = await play(quiltPlayer, steps);
     const chromium = await playLike(own, () => play(chromiumPlayer(browser), steps));
     const others = { chromium, curl: await play(curlPlayer, steps) };

@@ -1,5 +1,5 @@
 // The plan hash covers each fault's description, so rewording one would change the hash of existing scenarios. These
-// rows hold the hashed text to what release 2615698b wrote.
+// rows pin the hashed text to that of release 2615698b.
 
 import { expect, it } from 'vitest';
 import { hashedFaultText } from '../../node/plan/plan-hash.ts';

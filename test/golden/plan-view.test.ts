@@ -1,5 +1,5 @@
-// What `quilt-swarm plan` prints for a scenario with every kind of group, to the letter.
-// To accept a change: npx vitest run --config test/vitest.config.ts test/golden/plan-view.test.ts -u
+// The exact output of `quilt-swarm plan` for a scenario with every kind of group. To accept a change: npx vitest run
+// --config test/vitest.config.ts test/golden/plan-view.test.ts -u
 
 import { expect, it } from 'vitest';
 import { targetsOf } from '../../node/base/host-port.ts';
@@ -52,7 +52,7 @@ it('a plan that fits', async () => {
   await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot('plan-view.txt');
 });
 
-it('a plan that does not says why, and never draws beyond the terminal', () => {
+it('a plan that does not fit explains why, and stays within the terminal width', () => {
   const unplaceable = [{ reason: 'no node carries the label region=eu', shards: 3 }];
   const lines = renderPlan({ scenario, plan, nodes: [], unplaceable, targets: [], columns: 60 });
   expect(lines).toContain('unplaceable 3 shards: no node carries the label region=eu');

@@ -1,6 +1,6 @@
-// Opens what each public release wrote and accepted with the current program. Stored runs keep their verdict, JSON fields
-// and values; scenarios keep their plans; tickets, launch records and baselines are read; and every command and flag
-// still exists. Each release's folder holds samples that the release itself made.
+// Tests the current program with the files that each public release wrote or accepted. Stored runs keep their verdict,
+// JSON fields and values; scenarios keep their plans; tickets, launch records and baselines can be read; and every
+// command and flag still exists. Each release's folder holds samples that the release itself produced.
 
 import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -25,7 +25,7 @@ const FULL_TEXT = ['--summary-mode', 'full', '--out', 'html=/dev/null'];
 
 const start = (cwd: string, ...args: string[]) => spawnSync(process.execPath, [entry, ...args], { cwd, encoding: 'utf8' });
 
-/** Answers what a user would see, and fails with it when the program does. */
+/** Runs the program and returns its output. Fails with the error output if the program fails. */
 function quilt(cwd: string, ...args: string[]): string {
   const { status, stdout, stderr } = start(cwd, ...args);
   expect(status, stderr).toBe(0);
@@ -51,12 +51,12 @@ function flagsIn(help: string): string[] {
   return [...defined, ...[...help.matchAll(/env:\s+([A-Z][A-Z0-9_]+)/g)].map(([, name = '']) => name)];
 }
 
-/** Sentences for people in a summary. Their wording may change, but they must still be there. */
+/** The fields of a summary that hold prose. Their wording may change, but they must still exist. */
 const PROSE = new Set(['message', 'text', 'help', 'example', 'why', 'hint', 'method']);
 const withAnyWording = (json: string): Record<string, unknown> =>
   JSON.parse(json, (key, value) => (PROSE.has(key) && typeof value === 'string' ? expect.any(String) : value));
 
-/** The keys that a JSON Schema accepts, each with the keys above it. */
+/** Returns the paths of the keys that a JSON Schema accepts. */
 function keysIn(schema: unknown, path = ''): string[] {
   if (typeof schema !== 'object' || schema === null) return [];
   return Object.entries(schema).flatMap(([name, part]) =>
@@ -72,7 +72,7 @@ function samplesOf(release: string) {
   return { path, read: (...names: string[]): string => readFileSync(path(...names), 'utf8') };
 }
 
-it('prints the compact summary unless the flag or the environment asks for the full one', () => {
+it('prints the compact summary unless the flag or the environment selects the full one', () => {
   const report = (mode: string, ...flags: string[]): string =>
     spawnSync(process.execPath, [entry, 'report', 'run', '--out', 'html=/dev/null', ...flags], {
       cwd: join(folder, 'd10c96f'),
@@ -92,7 +92,7 @@ describe.each(readdirSync(folder))('release %s', (release) => {
   });
 
   it('left an artifact store with the same verdict, fields and values', () => {
-    // These two describe the place that the report was read from.
+    // These two fields describe the location that the report was read from.
     const { files: _files, artifacts: _artifacts, ...summary } = withAnyWording(read('run', 'summary.json'));
     expect(JSON.parse(quilt(path(), 'report', 'dir:evidence', '--json'))).toMatchObject(summary);
   });
@@ -103,26 +103,26 @@ describe.each(readdirSync(folder))('release %s', (release) => {
     expect(budget.results).toContainEqual(expect.objectContaining({ what: expect.stringContaining('p(95)'), state: 'pass' }));
   });
 
-  it('left a scenario that is expanded to the same plan, by which nodes know each other as equal', () => {
+  it('left a scenario that expands to the same plan hash, by which nodes recognize the same run', () => {
     const { variables } = JSON.parse(read('run', 'started.json')) as { variables: Record<string, string> };
     const values = Object.entries(variables).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
     const { hash } = JSON.parse(read('run', 'plan.json')) as { hash: string };
     expect(JSON.parse(quilt(path('run'), 'plan', 'scenario.yaml', '--json', ...values))).toMatchObject({ plan: { hash } });
   });
 
-  it('took scenarios that are still valid, and gave them the plans that they still have', () => {
+  it('accepted scenarios that are still valid and still have the same plans', () => {
     const names = readdirSync(path('scenarios')).filter((name) => name.endsWith('.yaml'));
     expect(Object.fromEntries(names.map((name) => [name, planHash(read('scenarios', name), name)]))).toEqual(
       JSON.parse(read('plans.json')),
     );
   });
 
-  it.each(readdirSync(path('help')).map((name) => name.replace('.txt', '')))('had a verb %s whose flags are still there', (verb) => {
+  it.each(readdirSync(path('help')).map((name) => name.replace('.txt', '')))('had a command %s whose flags still exist', (verb) => {
     expect(flagsIn(quilt(path(), verb, '--help'))).toEqual(expect.arrayContaining(flagsIn(read('help', `${verb}.txt`))));
   });
 });
 
-describe('release d10c96f alone', () => {
+describe('release d10c96f only', () => {
   const { path, read } = samplesOf('d10c96f');
 
   it('left a run folder and an artifact store whose reports have the recorded text', () => {
@@ -131,20 +131,20 @@ describe('release d10c96f alone', () => {
     expect(report.replaceAll(path('evidence'), 'evidence')).toBe(read('report-evidence.txt'));
   });
 
-  it('left tickets and launch records that are read', () => {
+  it('left tickets and launch records that can be read', () => {
     const ticket = decodeTicket(read('ticket.txt'), 0);
     expect(ticket).toMatchObject({ ok: true, value: { swarmId: 's1', expectNodes: 3, witnesses: 1 } });
     const { records, problems } = createLaunchJournal(path('launches')).read();
     expect([records.length, problems]).toEqual([1, []]);
   });
 
-  it('left a summary.json that --max-worse refuses with advice, since it has no table of requests', () => {
+  it('left a summary.json that --max-worse rejects with a hint, because it has no table of requests', () => {
     const { status, stderr } = start(path(), 'compare', join('run', 'summary.json'), 'run', '--max-worse', '10%');
     expect({ status, stderr }).toEqual({ status: 104, stderr: expect.stringContaining('give its run folder') });
   });
 });
 
-describe('release 2615698b alone', () => {
+describe('release 2615698b only', () => {
   const { path, read } = samplesOf('2615698b');
 
   it('printed a report whose JSON fields and measured values are still printed', () => {

@@ -1,6 +1,5 @@
-// One file with every kind of mistake, and the whole of what a person sees. A change of words or order shows up here
-// and is looked at. To accept a change: npx vitest run --config test/vitest.config.ts
-// test/golden/scenario-problems.test.ts -u
+// The complete output for one scenario file with every kind of mistake, so that any change of wording or order is
+// reviewed. To accept a change: npx vitest run --config test/vitest.config.ts test/golden/scenario-problems.test.ts -u
 
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -11,7 +10,7 @@ import { filesOf, plainKinds } from '../support/scenarios.ts';
 
 const read = (name: string): string => readFileSync(fileURLToPath(new URL(name, import.meta.url)), 'utf8');
 
-it('every problem of a file is shown at once, in its order, with line, key and hint', async () => {
+it('shows all problems of a file together, in file order, with line, key and hint', async () => {
   const result = parseScenario(read('scenario-problems.yaml'), 'broken.yaml', {
     endpointTypes: plainKinds,
     variables: { tgt: 'x' },

@@ -1,6 +1,6 @@
-// Protocol stories as text: each transcript beside this file is the expected output, line by line, and reads as
-// documentation of the protocol. After a deliberate change: `npx vitest run --config test/vitest.config.ts
-// test/golden/stories.test.ts -u`, then read the difference.
+// Protocol scenarios as text transcripts. Each file in stories/ is the expected output, and also documents the
+// protocol. After a deliberate change, run `npx vitest run --config test/vitest.config.ts test/golden/stories.test.ts
+// -u` and review the diff.
 
 import { describe, expect, it } from 'vitest';
 import { createStory, manifestOf, type Story, signedForTests } from '../support/story.ts';

@@ -1,6 +1,6 @@
-// The bytes of wire version 2, kept. When this fails, nodes of the previous build no longer understand this one: bump
-// WIRE_VERSION, keep the old fixture with a test that old bytes are refused as another version, and say so in
-// CHANGELOG.md. `vitest -u` rewrites the fixture.
+// Pins the bytes of wire version 2. If this test fails, nodes of the previous build cannot understand this one:
+// increase WIRE_VERSION, keep the old fixture with a test that its bytes are rejected as another version, and note it
+// in CHANGELOG.md. `vitest -u` rewrites the fixture.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -12,7 +12,7 @@ const messageCodec = createMessageCodec(entryCodec);
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
 describe('wire version 2', () => {
-  it('encodes every entry and message to the same bytes as ever', async () => {
+  it('encodes every entry and message to the recorded bytes', async () => {
     const lines = [
       ...sampleEntries().map((entry) => `entry ${entry.kind} ${entry.hash} ${hex(entryCodec.encode(entry))}`),
       ...Object.values(sampleGossip()).map((gossip) => `gossip ${gossip.type} - ${hex(messageCodec.encodeGossip(gossip))}`),
@@ -21,7 +21,7 @@ describe('wire version 2', () => {
     await expect(`${lines.join('\n')}\n`).toMatchFileSnapshot(FIXTURE.pathname);
   });
 
-  it('decodes the kept bytes to what was said', () => {
+  it('decodes the recorded bytes to the original values', () => {
     const entries = new Map(sampleEntries().map((entry) => [entry.kind, entry]));
     const gossips = sampleGossip();
     const messages = sampleMessages();
@@ -44,7 +44,7 @@ describe('wire version 2', () => {
 });
 
 describe('wire version 1', () => {
-  it('is refused as another version', () => {
+  it('is rejected as another version', () => {
     const lines = readFileSync(new URL('wire-v1.txt', import.meta.url), 'utf8')
       .trim()
       .split('\n');

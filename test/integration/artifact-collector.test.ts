@@ -1,6 +1,6 @@
-// One node's files on their way to a store, with real files and stores: what is in the store afterwards, unpacked, is
-// what was written, whether the files grew, were rotated, emptied, named strangely, or the process died in the middle
-// of any of it. The store is a folder, and an S3 server that is at first not there.
+// Tests the upload of one node's files with real files and stores. The decompressed content of the store must equal
+// what was written, even if files grow, are rotated, truncated or have unusual names, or the process crashes at any
+// point. The stores are a folder, and an S3 server that fails at first.
 
 import { randomBytes } from 'node:crypto';
 import {
@@ -68,7 +68,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     });
   const manifest = async (roster = ['n1']): Promise<ArtifactManifest> =>
     given(await writeManifest({ store, runId: 'run', roster, signal: never }));
-  /** All of a source as the store has it, unpacked in the order of the segments. */
+  /** Returns the stored content of a source, decompressed and in segment order. */
   const stored = async (source: string, generation = 0): Promise<Buffer> => {
     const segments = (await manifest()).nodes.n1?.segments ?? [];
     const own = segments.filter((segment) => segment.source === source && segment.generation === generation);
@@ -89,11 +89,11 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
   };
   const log = (sizeBytes: number): Buffer => Buffer.from(randomBytes(sizeBytes / 2).toString('hex'));
 
-  it.each(['zstd', 'gzip'] as const)('are sent while they grow, and the rest at the end (%s)', async (packing) => {
+  it.each(['zstd', 'gzip'] as const)('are uploaded while they grow, and the rest at the end (%s)', async (packing) => {
     const collector = await start({ packing });
     const first = log(2 * MEBIBYTE + 1000);
     writeFileSync(join(folder, 'node.log'), first);
-    await until('what is full is confirmed', () => collector.counters().confirmedFiles >= 2);
+    await until('the full segments are confirmed', () => collector.counters().confirmedFiles >= 2);
     const second = log(5000);
     appendFileSync(join(folder, 'node.log'), second);
     mkdirSync(join(folder, 'sim output'));
@@ -110,7 +110,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     expect(readdirSync(join(folder, '.artifacts', 'files')).filter((name) => !name.startsWith('sim'))).toEqual([]);
   });
 
-  it('follow a file that its writer rotates away, delete it when it is sent, and never mix it with its successor', async () => {
+  it('follow a rotated file, delete it after the upload, and never mix it with its successor', async () => {
     const collector = await start();
     const path = join(folder, 'out.log');
     const first = log(MEBIBYTE + 500);
@@ -128,7 +128,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     expect((await manifest()).gaps).toEqual([]);
   });
 
-  it('begin a new generation when a file was emptied', async () => {
+  it('begin a new generation when a file is truncated', async () => {
     const collector = await start();
     const path = join(folder, 'out.log');
     const first = log(MEBIBYTE);
@@ -141,10 +141,10 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     expect((await stored('out.log', 1)).toString()).toBe('anew');
   });
 
-  it('go on after a crash at any moment, with nothing sent twice and nothing missing', async () => {
+  it('resume after a crash at any point, without duplicates or gaps', async () => {
     const bytes = log(3 * MEBIBYTE);
     writeFileSync(join(folder, 'node.log'), bytes);
-    // The store is closed to it: everything is sealed, nothing confirmed. Then the process is gone without a word.
+    // The store hangs, so all segments are sealed but none is confirmed. Then the process disappears without cleanup.
     const closed: ArtifactStore = { ...store, putFile: () => new Promise(() => {}) };
     const dead = await start({ store: closed });
     await until('all is sealed', () => dead.counters().waitingFiles === 3);
@@ -152,7 +152,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     const ledger = readFileSync(join(spool, 'ledger.jsonl'), 'utf8');
     const snapshot = join(root, 'snapshot');
     for (const cut of [ledger.length, ledger.length - 1, ledger.length - 100, 10, 0]) {
-      // A crash between the sealing of a segment and its line in the ledger, or within that line.
+      // Simulates a crash between sealing a segment and writing its ledger line, or in the middle of that line.
       const other = join(snapshot, String(cut));
       mkdirSync(join(other, '.artifacts', 'files'), { recursive: true });
       writeFileSync(join(other, '.artifacts', 'ledger.jsonl'), ledger.slice(0, cut));
@@ -166,14 +166,15 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
       const { gaps, nodes } = await manifest();
       expect(gaps).toEqual([]);
       const generations = new Set(nodes.n1?.segments.map(({ generation }) => generation));
-      // The copy has another inode, so what the ledger knows is of a file that is gone, and the file is a new one.
+      // The copy has a different inode, so the ledger's entries refer to a file that no longer exists, and the copy
+      // counts as a new file.
       for (const generation of generations) {
         const part = await stored('node.log', generation);
         expect(bytes.subarray(0, part.length).equals(part)).toBe(true);
       }
       expect((await stored('node.log', Math.max(...generations))).equals(bytes)).toBe(true);
     }
-    // Where the file is the same one, it is not even read again.
+    // If the file is the same one, it is not read again.
     store = createDirStore({ path: join(root, 'store') });
     const again = await start();
     await finish(again);
@@ -181,7 +182,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     expect((await stored('node.log')).equals(bytes)).toBe(true);
   });
 
-  it('of a sink are never on disk unpacked, and what a crash cut short is saved', async () => {
+  it('from a sink are never on disk uncompressed, and a segment truncated by a crash is recovered', async () => {
     const collector = await start();
     const sink = collector.sink('sim/ep1.out');
     const bytes = log(MEBIBYTE + 40_000);
@@ -189,7 +190,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     await finish(collector);
     expect((await stored('sim/ep1.out')).equals(bytes)).toBe(true);
 
-    // A process that died with a segment half made, flushed but not sealed.
+    // Simulates a process that died with a segment flushed but not sealed.
     const left = log(20_000);
     const path = join(folder, '.artifacts', 'sinks', segmentKey('sim/ep1.out', 0, bytes.length, 'zstd'));
     const half = await openSegment(path, 'zstd');
@@ -197,7 +198,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     await half.flush();
     await until('the flushed bytes are in the file', () => readdirSync(join(folder, '.artifacts', 'sinks', 'sim')).length === 1);
     const next = await start();
-    expect(notes.join()).toContain('are saved');
+    expect(notes.join()).toContain('bytes from a truncated segment');
     expect(next.sink('sim/ep1.out').write(Buffer.from('and on'))).toBe(true);
     await finish(next);
     const all = await stored('sim/ep1.out');
@@ -205,7 +206,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     expect(all.subarray(bytes.length).equals(Buffer.concat([left, Buffer.from('and on')]))).toBe(true);
   });
 
-  it('wait in their files when the spool is full, and a sink drops and counts', async () => {
+  it('stay in their files when the spool is full, while a sink drops and counts its data', async () => {
     let isOpen = false;
     const gated: ArtifactStore = {
       ...store,
@@ -227,7 +228,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     expect((await manifest()).gaps.map(({ kind, what }) => [kind, what])).toEqual([['lost', 'sim.out']]);
   });
 
-  it('stay on disk when the store does not come back in time, and say so', async () => {
+  it('stay on disk, and are reported, when the store does not recover in time', async () => {
     const closed: ArtifactStore = {
       ...store,
       putFile: () => Promise.resolve({ ok: false, problems: [{ cause: 'denied', code: 'QUILT_STORE_DENIED', message: 'no' }] }),
@@ -237,7 +238,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     const collector = await start({ store: closed });
     const enough = new AbortController();
     const ending = collector.finish(enough.signal);
-    await until('it was tried and denied', () => problems.length > 0);
+    await until('an upload was denied', () => problems.length > 0);
     enough.abort();
     const end = await ending;
     expect(end.isWhole).toBe(false);
@@ -247,7 +248,7 @@ describe('the artifacts of a node', { timeout: 60_000 }, () => {
     expect((await stored('node.log')).equals(bytes)).toBe(true);
   });
 
-  it('reach an S3 store that fails, cuts and alters before it behaves', async () => {
+  it('reach an S3 store that first fails, cuts connections and corrupts data', async () => {
     const lab = await openFauxqsLab();
     const proxy = await startFaultProxy(lab.url);
     const faults = [

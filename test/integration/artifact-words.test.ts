@@ -1,5 +1,5 @@
-// What a launch tells its machines of the bucket: the region and the endpoint that work here, wherever they are said
-// here, since a machine has neither this environment nor these profiles.
+// Tests the bucket flags that a launch passes to its instances. They must include the effective region and endpoint,
+// wherever those are configured locally, because an instance has neither this environment nor these profiles.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,7 +26,7 @@ it.each<[string, Partial<ArtifactFlags>, Record<string, string>, string]>([
   ['a flag', { ...bucket, artifactsRegion: 'us-west-2' }, { AWS_DEFAULT_REGION: 'eu-west-2' }, `${told} --artifacts-region us-west-2`],
   ['the environment', bucket, { AWS_DEFAULT_REGION: 'eu-west-2' }, `${told} --artifacts-region eu-west-2`],
   ['a profile', bucket, { AWS_PROFILE: 'load', AWS_CONFIG_FILE: config }, `${told} --artifacts-region eu-west-3`],
-  ['nobody', bucket, {}, `${told} --artifacts-region us-east-1`],
+  ['the defaults', bucket, {}, `${told} --artifacts-region us-east-1`],
   [
     'an endpoint for all services',
     bucket,
@@ -34,11 +34,11 @@ it.each<[string, Partial<ArtifactFlags>, Record<string, string>, string]>([
     `${told} --artifacts-endpoint http://s3.example.org --artifacts-region us-east-1`,
   ],
   [
-    'a folder, which has none',
+    'a folder, which has no region',
     { artifacts: 'dir:/evidence' },
     { AWS_DEFAULT_REGION: 'x' },
     '--artifacts dir:/evidence --artifacts-every 1000ms',
   ],
-])('said by %s', async (_title, flags, environment, expected) => {
+])('takes the settings from %s', async (_title, flags, environment, expected) => {
   expect(await words(flags, environment)).toBe(expected);
 });

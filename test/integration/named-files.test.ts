@@ -1,5 +1,5 @@
-// What a scenario's files name travels with them to every node: media that a SIPp scenario plays, files in the settings
-// of a program. On two nodes, which have nothing but what they were sent.
+// Tests that files referenced from a scenario's files reach every node: media that a SIPp scenario plays, and files in
+// a program's settings. It uses two nodes that have only the files they were sent.
 
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -32,7 +32,7 @@ async function listen(onMessage: (bytes: Buffer, answer: (text: string) => void)
   return socket.address().port;
 }
 
-/** Takes every call, and has its media sent to `mediaPort`. */
+/** Accepts every call and requests its media on `mediaPort`. */
 function answerTo(request: string, mediaPort: number): string | null {
   if (request.startsWith('ACK')) return null;
   const lines = request.split('\r\n');
@@ -90,7 +90,7 @@ createInterface({ input: process.stdin }).on('line', (line) => {
 });
 `;
 
-it.skipIf(sipp.isMissing)(sipp.title('files that are named in files are on every node'), { timeout: PATIENCE_MS * 2 }, async () => {
+it.skipIf(sipp.isMissing)(sipp.title('files referenced from other files reach every node'), { timeout: PATIENCE_MS * 2 }, async () => {
   const streams = new Set<string>();
   const callers = new Set<string>();
   const mediaPort = await listen((packet) => void streams.add(`${(packet[1] ?? 0) & 0x7f} ${packet.subarray(12).toString('hex')}`));

@@ -1,4 +1,5 @@
-// What network faults do to real packets, in namespaces of the test's own. Rates and delays need a clock: test/long.
+// Tests the effect of network faults on real packets, in dedicated network namespaces. Rates and delays depend on
+// timing, so they are tested in test/long.
 
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -19,7 +20,7 @@ const need = needsNetworkLab();
 const { sip, ssh, redis, lifeline } = PORTS;
 const nothing = async (): Promise<void> => {};
 
-/** By the count of the far end's kernel, at a port where nobody listens: no buffer can overflow. */
+/** Counts arriving datagrams with the receiver's kernel counter for a closed port, so that no buffer can overflow. */
 async function arriving(from: Agent, to: Agent, count: number): Promise<number> {
   const counted = (): number => Number(/^Udp: \d+ (\d+)/m.exec(readFileSync(`/proc/${to.pid}/net/snmp`, 'utf8'))?.[1]);
   const before = counted();
@@ -42,7 +43,7 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
   });
   afterAll(() => lab.close());
 
-  it('a blip cuts both families and containers off the other zone only, and no sender gets an error', () =>
+  it('a blip cuts only the other zone off, for both address families and for containers, without errors at the sender', () =>
     lab.during(blip, { between: ['b', 'a'] }, async () => {
       await finds('silent', here, 'udp', there.address, sip);
       await finds('silent', here, 'udp', there.address6, sip);
@@ -52,7 +53,7 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
       await finds('open', here, 'udp', swarm.address, sip);
     }));
 
-  it('a partition from all spares lifelines, ssh, neighbour discovery and what stays in the host', () =>
+  it('a partition from all leaves lifelines, ssh, neighbor discovery and host-local traffic intact', () =>
     lab.during(partition, 'all', async () => {
       await finds('silent', here, 'tcp', swarm.address, sip);
       await finds('silent', here, 'tcp', there.address, lifeline);
@@ -64,18 +65,18 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
       await finds('open', here, 'tcp', container.address, sip);
     }));
 
-  it.each(['in', 'out'])('a partition may be one way: %s', (direction) =>
+  it.each(['in', 'out'])('a partition can be one-way: %s', (direction) =>
     lab.during(partition, { from: ['10.77.0.9/24', there.address], direction, ssh: 'cut' }, async () => {
       const [blocked, free] = direction === 'in' ? [there, here] : [here, there];
       expect(await arriving(blocked, free, 20)).toBe(0);
-      await until('the other way is open', async () => (await arriving(free, blocked, 20)) > 0);
+      await until('the other direction is open', async () => (await arriving(free, blocked, 20)) > 0);
       await finds('silent', there, 'tcp', here.address, ssh);
     }),
   );
 
-  it('loses the share that was asked for, within 5 %, also of what it forwards', () =>
+  it('drops the requested fraction within 5 %, including forwarded packets', () =>
     lab.during(loss, '60%', async () => {
-      // 5 % are six standard deviations.
+      // 5 % is six standard deviations.
       for (const [from, to] of [
         [here, there],
         [there, here],
@@ -98,7 +99,7 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
     }),
   );
 
-  it('name servers fall silent, here the one with a name', () =>
+  it('a name server given by host name stops responding', () =>
     lab.during(dns, { peers: 'localhost' }, async () => {
       await finds('silent', here, 'udp', '127.0.0.1', PORTS.dns);
       await finds('silent', here, 'tcp', '127.0.0.1', PORTS.dns);
@@ -114,24 +115,24 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
       await finds('open', here, 'tcp', there.address, sip);
     }));
 
-  it('a narrow line that is full holds up neither the lifeline nor other peers', () =>
+  it('a saturated bandwidth limit delays neither the lifeline nor other peers', () =>
     lab.during(bandwidth, { rate: '1kbit', peers: swarm.address }, async () => {
       expect(await arriving(here, swarm, 100)).toBeLessThan(20);
       await finds('open', here, 'tcp', swarm.address, lifeline);
       await finds('open', here, 'udp', there.address, sip);
     }));
 
-  it('takes a hundred peers and lifelines, and a week', () => {
+  it('accepts a hundred peers and lifelines, and a duration of a week', () => {
     const addresses = Array.from({ length: 100 }, (_, index) => `10.77.0.${index + 1}`);
     const lifelines = addresses.map((address, index) => ({ address, port: lifeline + index }));
     const large = { peers: [{ labels: { zone: 'b' }, addresses }], lifelines, forMs: 7 * 86_400_000 };
     return lab.during(partition, { from: { zone: 'b' } }, () => finds('silent', here, 'tcp', there.address, sip), large);
   });
 
-  it('the kernel ends a fault that nobody heals', () =>
+  it('the kernel ends a fault that is never healed', () =>
     lab.during(partition, 'all', () => finds('open', here, 'tcp', there.address, sip), { forMs: 1000 - KERNEL_GRACE_MS }));
 
-  it('refuses what would hit only the lifeline, nothing at all, or a foreign qdisc', async () => {
+  it('rejects a fault that would hit only the lifeline, no traffic at all, or a foreign qdisc', async () => {
     await expect(lab.during(partition, { from: swarm.address, ports: lifeline }, nothing)).rejects.toThrow('own connection to the swarm');
     await expect(lab.during(dependency, { name: 'x', ports: lifeline }, nothing)).rejects.toThrow('own connection to the swarm');
     await expect(lab.during(partition, { from: { zone: 'c' } }, nothing)).rejects.toThrow('no other host has zone c');
@@ -140,7 +141,7 @@ describe.skipIf(need.isMissing)(need.title('network faults'), () => {
     await expect(lab.during(bandwidth, { rate: '1Mbit', interfaces: 'docker0' }, nothing)).rejects.toThrow('would be lost (pfifo 1:)');
   });
 
-  it('says what a host lacks', async () => {
+  it('reports what a host lacks', async () => {
     const options = port.options.parse(sip);
     const powerless: Host = { ...lab.host, ask: ({ run }) => lab.host.ask({ run: ['setpriv', '--bounding-set=-net_admin', ...run] }) };
     expect(await port.lacks(lab.host, options)).toBeNull();
@@ -163,14 +164,14 @@ describe('options of network faults', () => {
     { ports: 65_536 },
     { interfaces: 'eth0" drop' },
     { interfaces: 'eth*' },
-  ])('%j is refused', (written) => {
+  ])('%j is rejected', (written) => {
     expect(partition.options.safeParse({ from: 'all', ...written }).success).toBe(false);
   });
 
-  it('have a sentence', () => {
+  it('have a description', () => {
     const flapping = flap.options.parse({ down: '2s', up: '3s', from: { zone: 'b' }, ports: [81, '5-80', 443] });
-    expect(flap.describe(flapping)).toBe('2s down and 3s up in turns, to and from zone b (ports 5-81, 443)');
-    expect(dependency.describe(dependency.options.parse({ name: 'redis', ports: 7000 }))).toBe('redis (TCP 7000) does not answer');
+    expect(flap.describe(flapping)).toBe('alternately 2s down and 3s up, to and from zone b (ports 5-81, 443)');
+    expect(dependency.describe(dependency.options.parse({ name: 'redis', ports: 7000 }))).toBe('redis (TCP 7000) does not respond');
     expect(() => dependency.options.parse('zookeper')).toThrow('did you mean zookeeper?');
   });
 });

@@ -1,4 +1,4 @@
-// `quilt-swarm new` as it is typed: what it writes where, what it says, and what it refuses.
+// Tests the `quilt-swarm new` command: the files that it writes, its output, and the input that it rejects.
 
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
@@ -21,27 +21,27 @@ const quilt = (words: readonly string[], input = ''): Promise<{ code: number; sa
     child.stdin?.end(input);
   });
 
-it('makes a scenario of a file, with the table beside it', async () => {
+it('creates a scenario from a file and the table next to it', async () => {
   mkdirSync(join(folder, 'calls'));
   writeFileSync(join(folder, 'calls/my call.xml'), '<scenario><send>INVITE sip:[field1]@[remote_ip]\n[field0]</send></scenario>');
   writeFileSync(join(folder, 'calls/people.csv'), 'SEQUENTIAL\nann;one\n');
   const { code, said } = await quilt(['new', 'sub.yaml', '--from', 'calls/my call.xml']);
   expect([code, said]).toEqual([
     0,
-    expect.stringContaining('wrote sub.yaml\nnote: its users are from calls/people.csv\nnote: it calls 127'),
+    expect.stringContaining('wrote sub.yaml\nnote: users are read from calls/people.csv\nnote: the scenario calls 127'),
   ]);
   expect(textOf('sub.yaml')).toMatch(/scenario: \.\/calls\/my call\.xml\n +inject:\n +- \.\/calls\/people\.csv\n/);
 });
 
-it('makes one of standard input', async () => {
+it('creates a scenario from standard input', async () => {
   const { code, said } = await quilt(['new', '--from', '-', 'typed.yaml'], "curl 'http://127.0.0.1:1/a' -d x=1");
   expect([code, said]).toEqual([0, expect.stringContaining('wrote typed.yaml\nnext:')]);
   expect(textOf('typed.yaml')).toContain('url: /a\n');
 });
 
-it('writes nothing over a file, and nothing when there is nothing to read', async () => {
+it('never overwrites a file, and writes nothing if the input is missing', async () => {
   writeFileSync(join(folder, 'there.yaml'), 'mine');
-  // In this process: what it says is in other tests.
+  // Runs in this process, because other tests cover the output.
   const codeOf = async (...words: string[]): Promise<number> => {
     process.exitCode = undefined;
     const code = await run(words.map((word) => (word.endsWith('.yaml') ? join(folder, word) : word)));
@@ -60,7 +60,7 @@ it('writes nothing over a file, and nothing when there is nothing to read', asyn
   ]);
 });
 
-it('a recording in the place of a scenario is kept, and told how to make one of it', async () => {
+it('a recording given as the scenario path is kept, with a hint on how to convert it', async () => {
   writeFileSync(join(folder, 'visit.har'), '{"log": {"entries": []}}');
   writeFileSync(join(folder, 'requests.sh'), 'curl http://127.0.0.1:1/');
   const said = await Promise.all(['visit.har', 'requests.sh'].map((name) => quilt(['new', name])));

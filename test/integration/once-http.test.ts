@@ -47,7 +47,7 @@ async function startServer() {
 
 const IN_MEETING = { meetings: 'round-robin' };
 
-test('plays a journey once in one meeting, without ramps, think times or thresholds', async () => {
+test('runs a journey once in one meeting, without ramps, think times or thresholds', async () => {
   const { url, requests, meetings, journey } = await startServer();
   const behavior = {
     before: [{ url: '/login', think: '1h' }],
@@ -71,7 +71,7 @@ test('plays a journey once in one meeting, without ramps, think times or thresho
   expect(existsSync(join(kit.folder, 'runs'))).toBe(false);
 });
 
-test('takes an address, and prints the decoded body of a 422 response', async () => {
+test('accepts a URL, and prints the decoded body of a 422 response', async () => {
   const { url } = await startServer();
   const ran = await kit.run(`${url}/invalid`, '--once');
   expect(ran.out()).toMatch(/< HTTP\/1.1 422 Unprocessable .*total [\d.]+ ms\)\n +< content-encoding: gzip\n/);
@@ -137,7 +137,7 @@ test('exits with 100 if provisioning fails, and with 101 if teardown fails', asy
   });
 });
 
-test('says that a meeting may be left if the target created it but a capture failed', async () => {
+test('warns that a meeting may remain if the target created it but a capture failed', async () => {
   const { meetings, journey } = await startServer();
   const groups = { users: journey({ requests: [{ url: '/page' }] }, IN_MEETING) };
   const { provision, ...rest } = meetings();

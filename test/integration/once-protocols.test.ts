@@ -36,7 +36,7 @@ async function start(options: Partial<TargetOptions> = {}) {
   return { target, play, sip: `sip:127.0.0.1:${target.sipPort}` };
 }
 
-test('WebSocket: a listener hears the sender, and missing replies and rejected upgrades fail', async () => {
+test("WebSocket: a listener receives the sender's messages, and missing replies and rejected upgrades fail", async () => {
   const { target, play } = await start();
   const before = [
     {
@@ -107,14 +107,14 @@ test('SIP: a call without media, a callee without a call and a failed registrati
   );
   expect(run.results).toEqual({
     caller: 'no media arrived during the call',
-    callee: 'it answered no call',
+    callee: 'it did not answer any call',
     rejected: expect.stringContaining('503'),
   });
   expect(run.ofKind('error', 'rejected')).toHaveLength(1);
 });
 
-test('SIP: a rejected BYE is a failure, unless the peer no longer knows the call', async () => {
-  // The peer echoes RTP, and answers a BYE with the status in the user part of the called address.
+test('SIP: a rejected BYE is a failure, unless the call no longer exists at the peer', async () => {
+  // The peer echoes RTP, and responds to a BYE with the status in the user part of the called address.
   const peer = createSocket('udp4').bind(0, '127.0.0.1');
   onTestFinished(() => void peer.close());
   await once(peer, 'listening');

@@ -1,5 +1,5 @@
-// Tests against each provider's mock that an order gets the disk that it needs or is refused, and that the committee's
-// second port is open on the committee only.
+// Tests against each provider's mock that a launch request gets the disk that it needs or is rejected, and that the
+// committee's second port is open only on the committee.
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -20,7 +20,7 @@ const LOAD = { orderId: 'load-0', count: 1 };
 /** More than any disk that these tests run on. */
 const HUGE_GB = 10_000_000;
 
-/** Launches a committee instance and a load instance in one region; the result terminates both. */
+/** Launches a committee instance and a load instance in one region. Returns a function that terminates both. */
 async function launchBoth(cloud: Cloud, order: LaunchOrder): Promise<() => Promise<unknown>> {
   const ids: string[] = [];
   for (const changes of [COMMITTEE, LOAD]) {
@@ -66,11 +66,11 @@ describe('aws', () => {
     expect(account.alive().map(({ request }) => request.BlockDeviceMapping)).toMatchObject([[{ DeviceName: '/dev/sda1' }], undefined]);
   });
 
-  it('refuses a launch template whose root volume is too small', async () => {
+  it('rejects a launch template whose root volume is too small', async () => {
     const cloud = await openCloud((await openLab()).fake, client, { QUILT_AWS_LAUNCH_TEMPLATE: 'small-root' });
     expect(await cloud.validate({ ...order, dataGB: 12 })).toEqual([]);
     expect(await cloud.validate({ ...order, dataGB: 13 })).toMatchObject([
-      { message: expect.stringContaining('a root volume of 16 GB, and this run needs 17 GB') },
+      { message: expect.stringContaining('a root volume of 16 GB, but this run needs 17 GB') },
     ]);
   });
 });
@@ -114,16 +114,16 @@ describe('openstack', () => {
     await until(() => terminate().then(async () => (await leftovers()).length === 0));
   });
 
-  it('refuses a flavor whose disk is too small', async () => {
+  it('rejects a flavor whose disk is too small', async () => {
     const { cloud } = await openLab();
     expect(await cloud.validate(stackOrder('v3', { dataGB: 16 }))).toEqual([]);
     expect(await cloud.validate(stackOrder('v3', { dataGB: 17 }))).toMatchObject([
-      { message: expect.stringContaining('m1.small has a disk of 20 GB, and this run needs 21 GB') },
+      { message: expect.stringContaining('m1.small has a disk of 20 GB, but this run needs 21 GB') },
     ]);
   });
 });
 
-it('ssh refuses a host with too little free space', async () => {
+it('ssh rejects a host with too little free space', async () => {
   const host = { name: 'one', host: 'one', user: null, port: 22, cores: null, labels: {}, folder: temporaryFolder() };
   const cloud = createSshCloud(new Map([['lab', [host]]]), async (_host, program) => {
     const { stdout } = spawnSync('sh', { input: program, encoding: 'utf8' });
@@ -142,7 +142,7 @@ it('ssh refuses a host with too little free space', async () => {
   ]);
 });
 
-it('local refuses instances that need more space than is free', async () => {
+it('local rejects instances that need more space than is free', async () => {
   const folder = join(temporaryFolder(), 'not', 'yet');
   const cloud = await localType.create({ environment: () => folder, wallNowMs: () => 0, sleep: async () => {}, random: () => 0 });
   const refusals = cloud.ok && (await cloud.value.validate(gceOrder({ machineTypes: ['c1'], dataGB: HUGE_GB })));

@@ -1,5 +1,5 @@
-// Outputs of real runs: what receivers and files got adds up to the summary, a node can be scraped while it works, and
-// a receiver that refuses, hangs or is not there harms nothing.
+// Tests the outputs of real runs: the data in receivers and files adds up to the summary, a node can be scraped during
+// the run, and a receiver that rejects data, hangs or is absent does no harm.
 
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -34,7 +34,7 @@ async function receiver(status?: number): Promise<MetricsReceiver> {
 const valuesOf = (summary: Summary, metric: string): Record<string, number> =>
   summary.categories.flatMap(({ metrics }) => metrics).find((each) => each.metric === metric)?.values as unknown as Record<string, number>;
 
-/** The last value of each series of that name, added up over nodes and tags. */
+/** Returns the last value of each series with that name, summed over nodes and tags. */
 function pushedTotal({ received }: MetricsReceiver, name: string): number {
   const last = new Map<string, number>();
   for (const { path, body } of received) {
@@ -74,7 +74,7 @@ function exportedTotal({ received }: MetricsReceiver, name: string): number {
   return [...last.values()].reduce((sum, value) => sum + value, 0);
 }
 
-/** An address where nobody listens. */
+/** Returns a port on which nothing listens. */
 async function closedPort(): Promise<number> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -100,7 +100,7 @@ describe('a run with outputs', () => {
     ];
     const scenario = kit.scenario('outputs', { holdS: 9 });
     const ran = kit.start('run', scenario, '--nodes', '2', '--json', '--metrics-listen', '0', ...outs);
-    // A node is scraped while it works.
+    // Scrape a node during the run.
     const said = (): string | undefined => {
       try {
         return /metrics at (\S+)/.exec(readFileSync(join(nodeFolder(kit.runFolder(), 1), 'output.log'), 'utf8'))?.[1];
@@ -111,7 +111,7 @@ describe('a run with outputs', () => {
     await until('the address of a node', () => said() !== undefined, PATIENCE_MS);
     let page = '';
     await until(
-      'figures on the page',
+      'the page has metrics',
       async () => {
         page = await fetch(said() ?? '').then((answer) => answer.text());
         return page.includes('quilt_http_reqs_total');
@@ -162,7 +162,7 @@ describe('a run with outputs', () => {
     expect(cells.reduce((sum, [, , value]) => sum + Number(value), 0)).toBe(requests);
 
     const of = (path: string) => sink.received.filter((each) => each.path === path);
-    // The seed, too, is a node; the first push comes after 5 s, so a run of 10 s is more than its end.
+    // The seed is a node too. The first push happens after 5 s, so a run of 10 s pushes more than its final values.
     expect(of('/v1/metrics').length).toBeGreaterThan(3);
     expect(of('/v1/metrics').every(({ headers }) => headers.authorization === 'Bearer sesame')).toBe(true);
     expect(
@@ -172,7 +172,7 @@ describe('a run with outputs', () => {
   });
 
   it.skipIf(long.isMissing)(
-    long.title('is not harmed by receivers that refuse, are overloaded, never answer or are not there, nor by a full disk'),
+    long.title('is not harmed by receivers that reject, are overloaded, hang or are absent, or by a full disk'),
     {
       timeout: PATIENCE_MS,
     },
@@ -187,28 +187,33 @@ describe('a run with outputs', () => {
       const summary = JSON.parse(out()) as Summary;
       expect(summary.load.total).toMatchObject({ started: 12, finished: 12, failed: 0 });
       const log = readFileSync(join(nodeFolder(kit.runFolder(), 1), 'node.log'), 'utf8');
-      for (const said of ['refuses with 403: no room for this', 'answers 503', 'were not delivered', 'cannot be reached: ECONNREFUSED'])
+      for (const said of [
+        'rejected a batch with status 403: no room for this',
+        'returned 503',
+        'were not delivered',
+        'cannot be reached: ECONNREFUSED',
+      ])
         expect(log).toContain(said);
       const seedLog = readFileSync(join(seedFolder(kit.runFolder()), 'node.log'), 'utf8');
-      expect(seedLog).toContain('--out csv=/dev/full ends here: ENOSPC');
+      expect(seedLog).toContain('--out csv=/dev/full stopped after a write error: ENOSPC');
       expect(kit.processes()).toEqual([]);
     },
   );
 
   it.each([
-    ['an output that nobody knows', ['--out', 'oltp=http://127.0.0.1:1'], 'did you mean otlp?'],
-    ['one without an argument', ['--out', 'json'], 'says not where to'],
-    ['a password in an address', ['--out', 'otlp=http://me:hunter2@127.0.0.1'], 'credentials do not belong'],
+    ['an unknown output', ['--out', 'oltp=http://127.0.0.1:1'], 'did you mean otlp?'],
+    ['an output without a destination', ['--out', 'json'], 'needs a destination'],
+    ['a password in an address', ['--out', 'otlp=http://me:hunter2@127.0.0.1'], 'must not contain credentials'],
     ['a file that cannot be written', ['--out', 'csv=nowhere/rows.csv'], 'cannot be written'],
-    ['a port on all interfaces that nobody wrote', ['--metrics-listen', ':9464'], '0.0.0.0:PORT'],
-  ])('refuses %s before anything starts', { timeout: PATIENCE_MS }, async (_what, flags, said) => {
+    ['a port on all interfaces without an explicit address', ['--metrics-listen', ':9464'], '0.0.0.0:PORT'],
+  ])('rejects %s before anything starts', { timeout: PATIENCE_MS }, async (_what, flags, said) => {
     const { code, err } = await kit.run('run', kit.scenario('refused', { holdS: 1 }), '--nodes', '1', ...flags);
     expect(err()).toContain(said);
     expect(err()).not.toContain('hunter2');
     expect(code).toBe(104);
   });
 
-  it('refuses files on nodes that keep no run folder, and a port that is taken', { timeout: PATIENCE_MS }, async () => {
+  it('rejects file outputs on nodes without a run folder, and a port that is in use', { timeout: PATIENCE_MS }, async () => {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const { port } = server.address() as AddressInfo;
@@ -219,7 +224,7 @@ describe('a run with outputs', () => {
     const seed = kit.start('seed', '--listen', '/ip4/127.0.0.1/tcp/0', '--data', 'seed-data-2', '--metrics-listen', '0');
     await until('the ticket', () => seed.out().includes('\n'), PATIENCE_MS);
     const join = await kit.run('join', seed.out().trim(), '--out', 'json=rows.json');
-    expect(join.err()).toContain('--out json is for run, seed and launch');
+    expect(join.err()).toContain('--out json only works with run, seed and launch');
     expect(join.code).toBe(104);
     const page = await fetch(/metrics at (\S+)/.exec(seed.err())?.[1] ?? '').then((answer) => answer.text());
     expect(readExposition(page)).toMatchObject({ complaints: [] });

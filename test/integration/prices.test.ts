@@ -1,5 +1,5 @@
-// `prices` as a user runs it: the tables with their day, today's prices read from the vendor's public list and its API
-// and used by the next estimate, and words for what has no price.
+// Tests the `prices` command: the tables with their dates, current prices that are read from the provider's public list
+// and API and used by the next estimate, and the errors for unavailable prices.
 
 import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -39,14 +39,14 @@ function quilt(...args: string[]): Promise<{ code: number | null; out: string; e
 }
 
 describe('prices', () => {
-  it('are shown with their day', async () => {
+  it('are shown with their date', async () => {
     const { code, out } = await quilt('prices');
     expect(code).toBe(0);
     expect(out).toMatch(/aws, prices as of \d{4}-\d\d-\d\d/);
     expect(out).toMatch(/c7i\.large +2 cores {2}\d/);
   });
 
-  it.skipIf(!hasLibrary)('of today are read, kept, and used by the next estimate', async () => {
+  it.skipIf(!hasLibrary)('are refreshed, cached, and used by the next estimate', async () => {
     const mix = ['plan', scenario, '--mix', 'aws:eu-central-1', '--spot-share', '100', '--json'];
     expect(JSON.parse((await quilt(...mix)).out).machines[0].markets).toEqual(['on-demand']);
     expect(await quilt('prices', '--refresh', 'aws:eu-central-1')).toMatchObject({
@@ -63,19 +63,19 @@ describe('prices', () => {
   });
 
   it.each([
-    [['--refresh', 'aws:mars-1'], "mars-1 is no region of Amazon's"],
-    [['--refresh', 'aws:eu-north-1'], 'answered 404'],
-    [['--refresh', 'gce:europe-west1'], 'gce tells its prices to nobody without an account'],
+    [['--refresh', 'aws:mars-1'], 'mars-1 is not an AWS region'],
+    [['--refresh', 'aws:eu-north-1'], 'returned status 404'],
+    [['--refresh', 'gce:europe-west1'], 'gce publishes no price list that can be read without an account'],
     [['--refresh', 'nowhere'], 'no price table for nowhere'],
-  ])('with %j are not read', async (flags, words) => {
+  ])('cannot be refreshed with %j', async (flags, words) => {
     expect(await quilt('prices', ...flags)).toMatchObject({ code: 104, err: expect.stringContaining(words) });
   });
 });
 
-describe('kept prices', () => {
+describe('cached prices', () => {
   const row = { cloud: 'aws', region: 'us-east-1', machineType: 'c7i.large', spotUsdPerHour: 0.03, readWallMs: 0 };
 
-  it('are forgotten when they are old, and never in the way when they cannot be read', () => {
+  it('expire when they are old, and are ignored when they cannot be read', () => {
     const path = join(folder, 'kept.json');
     keepSpotRows([row, { ...row, machineType: 'c6i.large', readWallMs: 8.64e15 }], path);
     expect(JSON.parse(readFileSync(path, 'utf8')).spot.length).toBe(2);
@@ -84,7 +84,7 @@ describe('kept prices', () => {
     expect(readSpotRows(path)).toEqual([]);
   });
 
-  it('are found from any folder, those that release 0.1 kept in one too', () => {
+  it('are found from any folder, including those that release 0.1 stored in one', () => {
     const [user, old] = [join(folder, 'user.json'), join(folder, 'old.json')];
     keepSpotRows([{ ...row, spotUsdPerHour: 0.05, readWallMs: 8.64e15 }], user);
     keepSpotRows(
@@ -100,7 +100,7 @@ describe('kept prices', () => {
     ]);
   });
 
-  it('change the machines they are of, and no others', () => {
+  it('change only the machine types that they belong to', () => {
     const spotOf = (type: string) =>
       currentPrices({ spot: [row] })
         .get('aws')

@@ -1,4 +1,4 @@
-// Nodes of a run are the same program: another build is told so before it joins, and the swarm never hears of it.
+// All nodes of a run must have the same build. A different build is rejected before it joins, without contacting the swarm.
 
 import { execFile } from 'node:child_process';
 import { appendFileSync, cpSync } from 'node:fs';
@@ -14,7 +14,7 @@ beforeAll(async () => {
 }, PATIENCE_MS);
 afterAll(() => kit.close());
 
-it('another build is refused by its ticket', { timeout: PATIENCE_MS }, async () => {
+it('a different build is rejected by the ticket', { timeout: PATIENCE_MS }, async () => {
   const other = join(kit.folder, 'other');
   cpSync(kit.dist, other, { recursive: true });
   expect(programVersion(other)).toBe(programVersion(kit.dist));
@@ -22,7 +22,7 @@ it('another build is refused by its ticket', { timeout: PATIENCE_MS }, async () 
   expect(programVersion(other)).not.toBe(programVersion(kit.dist));
 
   const seed = kit.start('seed', '--data', join(kit.folder, 'seed'));
-  await until('there is a ticket', () => seed.out().includes('\n'), PATIENCE_MS);
+  await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
   const ended = await new Promise<{ code: number | null; err: string }>((done) => {
     const child = execFile(
       process.execPath,
@@ -31,7 +31,7 @@ it('another build is refused by its ticket', { timeout: PATIENCE_MS }, async () 
       (_error, _out, err) => done({ code: child.exitCode, err }),
     );
   });
-  expect(ended).toMatchObject({ code: 104, err: expect.stringContaining('nodes of a run must be the same build') });
+  expect(ended).toMatchObject({ code: 104, err: expect.stringContaining('all nodes of a run must have the same build') });
   expect(ended.err).toContain(programVersion(other));
   expect(ended.err).toContain(programVersion(kit.dist));
 });

@@ -1,6 +1,6 @@
-// `reap` as a user does it, after a launcher was killed in another folder, over the made-up EC2 and the local cloud: what
-// is marked at a vendor is found without any record, a run within its time is left alone unless `--all` says otherwise,
-// `nothing` is said only of a place that was looked at, and `--watch` ends by Ctrl-C with exit 0.
+// Tests the `reap` command after a launcher was killed in another folder, with the mock EC2 and the local cloud. Tagged
+// resources are found without a record, an unexpired run is kept unless `--all` is given, only a scanned region is
+// reported as empty, and `--watch` exits with 0 on Ctrl-C.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -63,20 +63,23 @@ function start(...args: string[]) {
   return { child, ended, said: () => said };
 }
 
-it('says where nothing is recorded, and that it did not look at a vendor', async () => {
+it('reports where it found no records, and that it scanned no provider', async () => {
   expect(await start().ended).toEqual({
     code: 0,
-    said: `nothing is recorded in ${folder}/state/quilt-swarm/launches or ${folder}/.quilt/launches; --on CLOUD:REGION asks a vendor\n`,
+    said: `no launches are recorded in ${folder}/state/quilt-swarm/launches or ${folder}/.quilt/launches; use --on CLOUD:REGION to scan a provider\n`,
   });
 });
 
-it('does not take an account for empty that is not the one of the launch', async () => {
+it("does not treat an account as empty if it is not the launch's account", async () => {
   const journal = createLaunchJournal(join(folder, '.quilt', 'launches'));
   const record = { runId: 'r1', expiresWallMs: 1, places: [{ cloud: 'aws', region: LAB_REGION }], account: { AWS_PROFILE: 'load' } };
   journal.write(record);
   environment.AWS_PROFILE = 'other';
   const { code, said } = await start().ended;
-  expect([code, said]).toEqual([1, expect.stringContaining('launched with AWS_PROFILE=load, and here it is AWS_PROFILE=other')]);
+  expect([code, said]).toEqual([
+    1,
+    expect.stringContaining('launched with AWS_PROFILE=load, but the current setting is AWS_PROFILE=other'),
+  ]);
   expect(journal.read().records).toEqual([record]);
 });
 
@@ -90,7 +93,7 @@ describe.skipIf(!hasLibrary)(title, { timeout: PATIENCE_MS }, () => {
     environment = { ...environment, AWS_ENDPOINT_URL_EC2: lab.fake.url, AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'made-up' };
     await lab.cloud.launch(order('rold', 1), never);
     await lab.cloud.launch(order('rnew', 4e12), never);
-    // EC2's own time: machines need some of it to go.
+    // Advances the mock's time, because instances take time to terminate.
     passing = setInterval(() => lab.fake.advance(5_000), 50);
   });
   afterEach(async () => {
@@ -98,30 +101,30 @@ describe.skipIf(!hasLibrary)(title, { timeout: PATIENCE_MS }, () => {
     await lab.close();
   });
 
-  it('lists all that is marked, and ends what is past its time; the rest by --all', async () => {
+  it('lists all tagged resources, terminates the expired ones, and the rest with --all', async () => {
     const on = ['--on', `aws:${LAB_REGION}`];
     const first = await start(...on).ended;
     expect(first).toMatchObject({ code: 0, said: expect.stringContaining(`run rold: nothing is left in aws ${LAB_REGION}`) });
     expect(first.said).toContain(`run rnew has 2 machines, 2 addresses, 1 group in aws ${LAB_REGION}, until 2096-10-02`);
-    expect(first.said).toContain(`(reap rnew --on aws:${LAB_REGION} ends them now)`);
+    expect(first.said).toContain(`(reap rnew --on aws:${LAB_REGION} terminates it now)`);
     expect([await lab.count(), (await lab.leftovers()).length]).toEqual([2, 5]);
     expect(await start(...on, '--all').ended).toMatchObject({ code: 0, said: expect.stringContaining('run rnew: nothing is left') });
     expect(await lab.leftovers()).toEqual([]);
     expect(await start(...on).ended).toEqual({
       code: 0,
-      said: `looked at aws ${LAB_REGION}: nothing there is marked as made by quilt-swarm\n`,
+      said: `scanned aws ${LAB_REGION}: no resources are tagged by quilt-swarm\n`,
     });
   });
 
-  it('does not say nothing when the vendor refused to answer', async () => {
+  it('does not report an empty region when the provider rejected the request', async () => {
     environment.AWS_ACCESS_KEY_ID = 'unknown';
     const { code, said } = await start('--on', `aws:${LAB_REGION}`).ended;
     expect([code, said]).toEqual([1, expect.stringContaining('aws DescribeInstances')]);
-    expect(said).not.toContain('nothing');
+    expect(said).not.toMatch(/nothing|no resources|no launches/);
   });
 });
 
-it('watches until Ctrl-C, and ends what is past its time', { timeout: PATIENCE_MS }, async () => {
+it('watches until Ctrl-C, and terminates expired runs', { timeout: PATIENCE_MS }, async () => {
   const local = await cloudType.create({
     environment: (name) => environment[name],
     wallNowMs: () => 0,

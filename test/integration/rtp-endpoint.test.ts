@@ -1,5 +1,5 @@
-// The rtp endpoint type inside a real worker host: streams to a foreign echo, shared and own ports, and packet loss
-// that the kernel makes, which must be found in the figures as it was made.
+// Tests the rtp endpoint type in a real worker host: streams to an independent echo server, shared and dedicated ports,
+// and packet loss from the kernel, which the metrics must report accurately.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -33,7 +33,7 @@ async function stream(port: number, behavior: object, count = 10, ms = 2500): Pr
 }
 
 describe('streams to an echo', () => {
-  it.each(['shared', 'own'])('are told apart on %s ports, and nothing is missing', async (ports) => {
+  it.each(['shared', 'own'])('are distinguished on %s ports, without loss', async (ports) => {
     const lab = await stream(await startEcho(), { ports });
     expect(lab.errors()).toEqual([]);
     expect(lab.counts()).toEqual({ started: 10, finished: 10, failed: 0 });
@@ -43,7 +43,7 @@ describe('streams to an echo', () => {
     expect(counterOf(lab.metric('rtp_duplicates'))).toBe(0);
   });
 
-  it('that nobody answers are silent, and said to be', async () => {
+  it('that get no reply are reported as silent', async () => {
     const socket = createSocket('udp4');
     socket.bind(0, '127.0.0.1');
     await once(socket, 'listening');
@@ -54,8 +54,8 @@ describe('streams to an echo', () => {
 });
 
 const nft = needsRoot('nft');
-describe.skipIf(nft.isMissing)(nft.title('loss made by the kernel'), () => {
-  it('is measured as it was made', async () => {
+describe.skipIf(nft.isMissing)(nft.title('packet loss from the kernel'), () => {
+  it('is measured accurately', async () => {
     const port = await startEcho();
     const loss = dropDatagrams(port, 10);
     cleanups.push(loss.stop);
@@ -63,7 +63,7 @@ describe.skipIf(nft.isMissing)(nft.title('loss made by the kernel'), () => {
     const dropped = loss.dropped();
     const { pass, total } = rateOf(lab.metric('rtp_lost'));
     expect(total).toBeGreaterThan(20 * 150);
-    // What was dropped before a stream's first packet came back, or after its last one, is nobody's gap.
+    // Packets dropped before a stream's first received packet or after its last one leave no sequence gap.
     expect(Math.abs(pass - dropped)).toBeLessThanOrEqual(40);
     const mos = trendOf(lab.metric('rtp_mos'));
     expect(mos.sum / mos.count).toBeLessThan(3.8);

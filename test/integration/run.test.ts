@@ -1,5 +1,5 @@
-// `quilt-swarm run` from start to end on real processes: everything planned is delivered, the verdict is the exit code,
-// the run folder is whole, a mistake is found before anything starts, and nothing is left behind.
+// Tests `quilt-swarm run` end to end with real processes: the planned load is delivered, the exit code matches the
+// verdict, the run folder is complete, mistakes are found before anything starts, and no process is left behind.
 
 import { once } from 'node:events';
 import { existsSync, readFileSync, readlinkSync, watch } from 'node:fs';
@@ -31,7 +31,7 @@ describe('run', () => {
     expect(kit.processes()).toEqual([]);
   });
 
-  it('keeps all that the report was made from', () => {
+  it('keeps all files that the report was built from', () => {
     const folder = kit.runFolder();
     for (const name of ['manifest.json', 'scenario.yaml', 'plan.json', 'windows.bin', 'summary.json', 'summary.txt', 'entries.jsonl']) {
       expect(existsSync(join(folder, name)), name).toBe(true);
@@ -48,17 +48,17 @@ describe('run', () => {
     }
   });
 
-  it("is stopped in order as soon as it has a folder, which is nobody's latest run then", { timeout: PATIENCE_MS }, async () => {
+  it('stops cleanly as soon as it has a folder, and does not become the latest run', { timeout: PATIENCE_MS }, async () => {
     const runs = join(kit.folder, 'runs');
     const latest = readlinkSync(join(runs, 'latest'));
     const ran = kit.start('run', kit.scenario('hasty', { holdS: 30 }), '--nodes', '1');
-    // At once: a moment later the run is forming, and has a report of that.
+    // The signal is sent immediately. A moment later the run would be forming, and would write a report.
     const changes = watch(runs);
     await once(changes, 'change');
     ran.child.kill('SIGINT');
     changes.close();
     expect(await ran.ended).toBe(105);
-    expect(ran.err()).toContain('stopped by a signal before it began');
+    expect(ran.err()).toContain('stopped by a signal before it started');
     expect(readlinkSync(join(runs, 'latest'))).toBe(latest);
     expect(kit.processes()).toEqual([]);
   });
@@ -73,12 +73,12 @@ describe('run', () => {
 
   it.each([
     ['an unknown flag', ['run', 'whole.yaml', '--nodse', '2'], '--nodes'],
-    ['a missing scenario', ['run', 'nowhere.yaml'], 'there is no file'],
-    ['a variable that nobody declared', ['run', 'whole.yaml', '-e', 'nobody=1'], 'nobody'],
+    ['a missing scenario', ['run', 'nowhere.yaml'], 'file not found'],
+    ['an undeclared variable', ['run', 'whole.yaml', '-e', 'nobody=1'], 'nobody'],
     ['a target that does not resolve', ['run', 'lost.yaml'], 'nowhere.invalid'],
-    ['a ticket that was cut', ['join', 'quilt2-abcdefgh'], 'the ticket is incomplete'],
-    ['no run to ask', ['status', 'runs/none'], 'no run folder'],
-  ])('refuses %s with 104 before anything starts', { timeout: PATIENCE_MS }, async (_what, args, said) => {
+    ['a truncated ticket', ['join', 'quilt2-abcdefgh'], 'the ticket is incomplete'],
+    ['a missing run folder', ['status', 'runs/none'], 'the run folder runs/none does not exist'],
+  ])('rejects %s with 104 before anything starts', { timeout: PATIENCE_MS }, async (_what, args, said) => {
     const { code, err } = await kit.run(...args);
     expect(err()).toContain(said);
     expect(code).toBe(104);

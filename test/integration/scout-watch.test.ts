@@ -1,4 +1,4 @@
-// What `scout.yaml` points a scout to, with real things of the test's own: a process, an exporter, a log.
+// Tests the items that `scout.yaml` tells a scout to watch, with a real process, exporter and log file.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -36,7 +36,7 @@ function watchingLog() {
   return { ...watch, file, lines: async () => (await watch.lookTwice())['host_log_lines{log:errors}'] };
 }
 
-it('counts new lines of a log once, through half lines, renaming and truncation', async () => {
+it('counts each new log line once, across partial lines, renaming and truncation', async () => {
   const { file, lines } = watchingLog();
   writeFileSync(file, 'ERROR of yesterday\n');
   expect(await lines()).toBe(0);
@@ -54,10 +54,10 @@ it('counts new lines of a log once, through half lines, renaming and truncation'
   expect(await lines()).toBe(1);
 });
 
-it('has no count of a log that is not there, and says what it skipped of a flood', async () => {
+it('has no count for a missing log, and reports the bytes that it skipped in a flood', async () => {
   const { file, lines, lookTwice, said } = watchingLog();
   expect(await lines()).toBeUndefined();
-  expect(said).toContain(`log errors: there is no ${file}`);
+  expect(said).toContain(`log errors: ${file} does not exist`);
   writeFileSync(file, `${'ERROR'.padEnd(1023)}\n`.repeat(READ_BYTES_MAX / 1024 + 2));
   expect(await lookTwice()).toMatchObject({ 'host_log_lines{log:errors}': READ_BYTES_MAX / 1024, 'host_log_skipped{log:errors}': 2048 });
 });
@@ -73,14 +73,14 @@ it('follows an exporter through an outage and a restart', async () => {
   expect(await exported()).toEqual([1, 5, 0]);
   page = null;
   expect(await exported()).toEqual([0]);
-  expect(said).toContain('exporter mixer: it answers with status 503');
+  expect(said).toContain('exporter mixer: returned status 503');
   page = 'calls 7\njoins_total 4\n';
   expect(await exported()).toEqual([1, 7, 4]);
 });
 
 const linux = needFor(process.platform === 'linux' ? '' : 'needs /proc');
 
-it.skipIf(linux.isMissing)(linux.title('sees a process end and come back'), async () => {
+it.skipIf(linux.isMissing)(linux.title('detects that a process ends and restarts'), async () => {
   const { look } = watching({ processes: { echo: { pattern: `^watched-${process.pid}$` } } });
   const start = async () => {
     const child = spawn('cat', { argv0: `watched-${process.pid}` });

@@ -1,5 +1,5 @@
-// A vendor that takes a call and never answers, and something on the way that answers with a page of its own: no call
-// waits for ever, least of all one that ends machines, and the next try is made. S3's are in
+// Tests a provider that accepts a call but never responds, and a proxy that responds with its own error page. No call
+// may wait forever, least of all one that terminates instances, and each is retried. The S3 cases are in
 // test/compliance/artifact-s3-faults.ts.
 
 import { createServer, type Server } from 'node:http';
@@ -17,7 +17,7 @@ import { openOn, regionOf } from '../support/clouds/openstack-lab.ts';
 
 const WAIT_MS = 100;
 
-/** Calls that come here are those that a vendor would not answer, or not itself. */
+/** Receives the diverted calls, and either hangs or responds with a proxy page. */
 let elsewhere: Server;
 let page: string | null;
 let calls: number;
@@ -38,7 +38,7 @@ afterEach(async () => {
 });
 const url = (): string => `http://127.0.0.1:${(elsewhere.address() as AddressInfo).port}`;
 
-/** After a first call, which logs in, the next ones go there instead; time limits are as they are, only shorter. */
+/** Diverts the next calls to that server and shortens their timeouts. Call it after a first call has logged in. */
 function divert(times: number): void {
   const [realFetch, realTimeout] = [globalThis.fetch, AbortSignal.timeout.bind(AbortSignal)];
   let left = times;
@@ -67,7 +67,7 @@ describe.each<[string, string, () => Promise<{ cloud: Cloud; close(): Promise<vo
     },
   ],
 ])('%s', (_name, region, open) => {
-  it('that never answers is given up', async () => {
+  it('times out if it never responds', async () => {
     const { cloud, close } = await open();
     await cloud.list({ region, runId: 'run1' });
     divert(Number.POSITIVE_INFINITY);
@@ -76,7 +76,7 @@ describe.each<[string, string, () => Promise<{ cloud: Cloud; close(): Promise<vo
     await close();
   });
 
-  it('behind a proxy that fails once is asked again', async () => {
+  it('is retried behind a proxy that fails once', async () => {
     const { cloud, close } = await open();
     await cloud.list({ region, runId: 'run1' });
     page = PROXY_PAGE;
@@ -87,9 +87,9 @@ describe.each<[string, string, () => Promise<{ cloud: Cloud; close(): Promise<vo
   });
 });
 
-it.skipIf(!hasLibrary)('aws that never answers is given up, also where machines are ended', async () => {
+it.skipIf(!hasLibrary)('aws times out if it never responds, even when terminating instances', async () => {
   const library = await loadLibrary();
-  if (!library.ok) throw new Error('the library is there and does not load');
+  if (!library.ok) throw new Error('the library is installed but does not load');
   const ec2 = await startFakeEc2();
   const components = componentsOf(ec2, { AWS_ENDPOINT_URL_EC2: url() });
   const { environment } = components;
