@@ -1,4 +1,5 @@
-// The type `webrtc` against the embedded target, in one process: what the target counted against what was measured.
+// Tests the `webrtc` endpoint type against the embedded target in one process, by comparing the target's counts with
+// the measured ones.
 
 import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
@@ -20,24 +21,24 @@ async function start(options: Partial<TargetOptions> = {}) {
   return { ...target, change, seen: () => target.stats().webrtc };
 }
 
-it('viewers get its own stream, then a publisher; loss is repaired, and both sides count the same', async () => {
+it("viewers receive the target's stream and then a publisher's; loss is repaired, and both sides count the same", async () => {
   const { url, seen, change } = await start();
   const viewers = await startCrowd({ whep: { url: `${url}/whep/stage` }, ice: { trickle: true, restartEvery: '1s' } }, 2, 'viewers');
   const flows = (packets: number) => {
     const goal = viewers.sum('packets_received:audio') + packets;
-    return viewers.reaches('more has come', () => viewers.sum('packets_received:audio') >= goal);
+    return viewers.reaches('more packets have arrived', () => viewers.sum('packets_received:audio') >= goal);
   };
   await viewers.records('first_key_frame', 2);
   const presenter = await startCrowd({ whip: { url: `${url}/whip/stage` }, publish: 'camera-720p-simulcast' }, 1, 'presenter');
   await presenter.getsIn();
   await flows(50);
   await change({ rtpLossRate: 0.1 });
-  await viewers.reaches('packets were asked for again', () => seen().nacks.in >= 3);
+  await viewers.reaches('retransmissions were requested', () => seen().nacks.in >= 3);
   await change({ rtpLossRate: 0 });
   await flows(60);
   await viewers.reaches('ICE was restarted', () => seen().paths >= 5);
-  await viewers.reaches('all that was sent has come', () => viewers.sum('packets_received') === seen().rtp.out);
-  await presenter.reaches('all that was published has come', () => presenter.sum('packets_sent') === seen().rtp.in);
+  await viewers.reaches('all sent packets have arrived', () => viewers.sum('packets_received') === seen().rtp.out);
+  await presenter.reaches('all published packets have arrived', () => presenter.sum('packets_sent') === seen().rtp.in);
   await viewers.leavesWell();
   await presenter.leavesWell();
   expect(viewers.values('frame_height').at(-1)).toBe(180);
@@ -45,7 +46,7 @@ it('viewers get its own stream, then a publisher; loss is repaired, and both sid
   expect(seen()).toMatchObject({ connections: { active: 0, secured: 3, ended: { left: 3 } }, nacks: { in: viewers.sum('nacks:us') } });
 });
 
-it('in the room of sfu.yaml everybody gets so many others, a seat that was left is filled, and the speaker is named', async () => {
+it('in the room of sfu.yaml, each participant receives the set number of others, a vacated slot is refilled, and the speaker is reported', async () => {
   const { wsUrl, seen } = await start();
   const { custom } = parse(readFileSync(new URL('../../scenarios/sfu.yaml', import.meta.url), 'utf8')).groups.people.behavior;
   const behavior = { custom: { ...custom, socket: { url: `${wsUrl}/sfu/a?name=\${endpoint.id}&others=1` } }, turns: { every: '1s' } };
@@ -63,7 +64,7 @@ it('in the room of sfu.yaml everybody gets so many others, a seat that was left 
   expect(seen().connections.ended).toEqual({ left: 3 });
 });
 
-it('refuses what it cannot serve, and meets the gate, in ways that a page can read', async () => {
+it('rejects unsupported requests and applies its error rate, with CORS headers that let a page read the status', async () => {
   const { url, change } = await start({ webrtcConnectionsMax: 1 });
   const post = async (type: string) => {
     const { status, headers } = await fetch(`${url}/whip/a`, { method: 'POST', headers: { 'content-type': type }, body: 'hello' });
@@ -71,7 +72,7 @@ it('refuses what it cannot serve, and meets the gate, in ways that a page can re
   };
   const causesOf = async (publish: unknown) => {
     const crowd = await startCrowd({ whip: { url: `${url}/whip/a` }, publish });
-    await until('it is in or has failed', () => crowd.joined() + crowd.failures.length > 0);
+    await until('it has joined or failed', () => crowd.joined() + crowd.failures.length > 0);
     return crowd.causes();
   };
   expect([await post('application/sdp'), await post('text/plain')]).toEqual(['400 *', '415 *']);

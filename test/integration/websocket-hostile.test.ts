@@ -1,5 +1,5 @@
-// Servers that let a client in and then break the protocol: what they do is told by its kind, the same by both clients, and
-// none makes the generator fail or remember more than it said it would.
+// Tests servers that accept a client and then violate the protocol. Both clients must report each violation with the
+// same cause, and none may crash the generator or exceed its memory limits.
 
 import { createHash } from 'node:crypto';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
@@ -11,7 +11,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** Lets everybody in, and then `after` has the connection. */
+/** Accepts every handshake, and then passes the connection to `after`. */
 async function serve(after: (socket: Socket, path: string) => void): Promise<string> {
   const server = createServer((socket) => {
     socket.on('error', () => {});
@@ -38,11 +38,11 @@ const deeds: Readonly<Record<string, (socket: Socket) => unknown>> = {
   '/goodbye': (socket) => socket.end(Buffer.from([0x88, 5, 0x03, 0xe9, 98, 121, 101])),
 };
 
-it('tells what a server does by its kind, whichever client it does it to', async () => {
+it('reports each violation with the same cause for both clients', async () => {
   const host = await serve((socket, path) => deeds[path]?.(socket));
   const groups = Object.keys(deeds).flatMap((path) =>
     (['thin', 'ws'] as const).map((client) => {
-      // Who compresses is carried by `ws`.
+      // A connection with compression uses the `ws` library.
       const behavior = { url: `ws://${host}${path}`, ping: '200ms', compression: client === 'ws' };
       return [
         `${client}${path.slice(1)}`,

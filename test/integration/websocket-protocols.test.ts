@@ -1,6 +1,6 @@
-// The websocket endpoint type against servers that nobody here wrote: Socket.IO and graphql-ws, which drop who does not
-// talk as their own clients do, and plain `ws`, as a judge of what is sent. Their patience is set to a part of a second,
-// so that a run of two seconds is a long stay.
+// Tests the websocket endpoint type against third-party servers: Socket.IO and graphql-ws, which drop clients that
+// deviate from their protocol, and plain `ws`, which records what is sent. Their timeouts are set to a fraction of a
+// second, so a run of two seconds covers several keep-alive cycles.
 
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -13,7 +13,7 @@ import { optionsShape } from '../../node/endpoints/websocket/options.ts';
 import { retryAfterMs } from '../../node/http/retry-after.ts';
 import { counterOf, rateOf, startLab, type WorkerLab } from '../support/worker-lab.ts';
 
-/** Who has not answered a ping by the next one is dropped. */
+/** A client that has not responded to a ping by the next one is dropped. */
 const KEEP_ALIVE_MS = 300;
 
 const cleanups: (() => unknown)[] = [];
@@ -39,7 +39,7 @@ async function run(host: string, behavior: object, forMs = '2s'): Promise<Worker
   return lab;
 }
 
-it('stays in Socket.IO, and measures its events', async () => {
+it('stays connected to Socket.IO, and measures its events', async () => {
   const server = createServer();
   const io = new SocketIo(server, { pingInterval: 300, pingTimeout: 200 });
   const ends: string[] = [];
@@ -67,7 +67,7 @@ it('stays in Socket.IO, and measures its events', async () => {
   expect(answered.total - answered.pass).toBeLessThanOrEqual(2);
 });
 
-it('measures what Socket.IO acknowledges, and what has no id at all', async () => {
+it('measures Socket.IO acknowledgments, without a message id', async () => {
   const server = createServer();
   const io = new SocketIo(server);
   io.on('connection', (socket) =>
@@ -87,7 +87,7 @@ it('measures what Socket.IO acknowledges, and what has no id at all', async () =
   expect(answered.total - answered.pass).toBeLessThanOrEqual(2);
 });
 
-it('stays in graphql-ws, and gets what it has subscribed to', async () => {
+it('stays connected to graphql-ws, and receives its subscription', async () => {
   async function* ticks() {
     for (let tick = 1; ; tick++) {
       await new Promise((resolve) => setTimeout(resolve, 100));
@@ -98,7 +98,7 @@ it('stays in graphql-ws, and gets what it has subscribed to', async () => {
   const sockets = new WebSocketServer({ server, path: '/graphql' });
   const ends: number[] = [];
   sockets.on('connection', (socket) => socket.on('close', (code) => ends.push(code)));
-  // Its own protocol code is what counts here: what a query means to a schema is left out.
+  // Only the library's protocol code matters here, so no schema is used.
   const document = { kind: 'Document', definitions: [{ kind: 'OperationDefinition', operation: 'subscription' }] };
   const options = { onSubscribe: () => ({ document }), subscribe: ticks };
   const served = useServer(options as unknown as ServerOptions, sockets, KEEP_ALIVE_MS);
@@ -120,7 +120,7 @@ interface Heard {
   readonly messages: string[];
 }
 
-/** A plain server; `greet` gets each socket. */
+/** Starts a plain server that passes each socket to `greet`. */
 async function plain(greet: (socket: WebSocket) => void): Promise<{ host: string; heard: Heard[] }> {
   const server = createServer((_request, response) => response.writeHead(200, { 'set-cookie': 'sid=abc; Path=/' }).end('{}'));
   const sockets = new WebSocketServer({ server, perMessageDeflate: true });
@@ -134,7 +134,7 @@ async function plain(greet: (socket: WebSocket) => void): Promise<{ host: string
   return { host: await listen(server), heard };
 }
 
-it('answers what comes, remembers it, and sends bytes', async () => {
+it('replies to messages, captures values from them, and sends binary data', async () => {
   const { host, heard } = await plain((socket) => socket.send('{"type":"hello","session":"s 1"}'));
   const lab = await run(
     host,
@@ -158,7 +158,7 @@ it('answers what comes, remembers it, and sends bytes', async () => {
   expect(heard[0]?.headers).toMatchObject({ cookie: 'sid=abc', 'sec-websocket-extensions': expect.stringContaining('permessage-deflate') });
 });
 
-it('answers others and not itself, after a while, and hears when something is wrong', async () => {
+it('replies to others but not to itself, after a delay, and detects error messages', async () => {
   const { host, heard } = await plain((socket) => {
     for (const from of ['people-0', 'ann']) socket.send(JSON.stringify({ from }));
     socket.send('{"type":"error","why":"no such room"}');
@@ -179,7 +179,7 @@ it('answers others and not itself, after a while, and hears when something is wr
   expect(lab.errors()[0]).toMatchObject({ side: 'target', cause: 'message', example: '{"type":"error","why":"no such room"}' });
 });
 
-it('tells who is sent away before it is in', async () => {
+it('reports an endpoint that is disconnected before it has joined', async () => {
   const { host } = await plain((socket) => socket.close(1008, 'no such room'));
   const lab = await run(host, { url: `ws://${host}/`, joinedWhen: { contains: 'welcome' } }, '300ms');
   expect(lab.errors()[0]).toMatchObject({ side: 'target', cause: 'closed-1008', example: expect.stringContaining('no such room') });
@@ -195,13 +195,13 @@ it.each([
   expect([...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))]).toEqual(causes);
 });
 
-it('says whose bound a large message broke', async () => {
+it('names the limit that a large message exceeded', async () => {
   const { host } = await plain((socket) => socket.send('x'.repeat(2000)));
   const lab = await run(host, { url: `ws://${host}/`, messageBytesMax: 1000 }, '300ms');
   expect(lab.errors()[0]).toMatchObject({ cause: 'closed-1009', example: expect.stringContaining('messageBytesMax') });
 });
 
-it('waits as long as a busy target asks', async () => {
+it('honors the Retry-After of a busy target', async () => {
   let upgrades = 0;
   const server = createServer();
   server.on('upgrade', (_request, socket) => {
@@ -221,4 +221,4 @@ it.each([
   { closeCode: 2000 },
   { headers: { 'Sec-WebSocket-Protocol': 'x' } },
   { hello: [{ text: 'a', base64: 'b' }] },
-])('refuses %j before anything starts', (wrong) => expect(optionsShape.safeParse({ url: 'ws://h/', ...wrong }).success).toBe(false));
+])('rejects %j before anything starts', (wrong) => expect(optionsShape.safeParse({ url: 'ws://h/', ...wrong }).success).toBe(false));

@@ -1,5 +1,5 @@
-// What websocket.test.ts holds of the connection on `ws` holds of the thin one, which carries those who do not send at a
-// rate. (websocket-protocols.test.ts has some of both.)
+// Runs the tests of websocket.test.ts with the thin connection instead of `ws`. The thin connection serves endpoints
+// that do not send at a rate. websocket-protocols.test.ts uses both.
 
 import { vi } from 'vitest';
 

@@ -1,6 +1,6 @@
-// The websocket endpoint type inside a real worker host: against the embedded target's rooms (with its meetings
-// provisioned by the worker), and against servers that do everything wrong. What the target does ends as data, and
-// every life ends in time.
+// Tests the websocket endpoint type in a real worker host: against the embedded target's rooms, with meetings that the
+// worker provisions, and against misbehaving servers. Every failure of the target is recorded as data, and every
+// session ends on time.
 
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
@@ -18,7 +18,7 @@ afterEach(async () => {
 const hostOf = (url: string): string => new URL(url).host;
 const causesOf = (lab: WorkerLab): string[] => [...new Set(lab.errors().map(({ side, cause }) => `${side} ${cause}`))].sort();
 
-/** What a scenario says about the embedded target's rooms: nothing in the endpoint type knows them. */
+/** The behavior for the embedded target's rooms. The endpoint type has no special support for them. */
 const roomBehavior = (httpUrl: string, wsUrl: string) => ({
   before: [
     {
@@ -82,7 +82,7 @@ describe('rooms of the embedded target', () => {
     const answered = rateOf(lab.metric('ws_rtt_answered'));
     expect(answered.total).toBe(sent);
     expect(answered.pass).toBeGreaterThan(sent * 0.8);
-    // Three in a room: every message is delivered to two others, less what was on its way when somebody left.
+    // With three in a room, each message is delivered to two others, except for those in flight when one leaves.
     expect(trendOf(lab.metric('ws_delivery')).count).toBeGreaterThan(sent * 1.5);
     expect(trendOf(lab.metric('ws_delivery')).max).toBeLessThan(1500);
     expect(rateOf(lab.metric('ws_delivery_ratio'))).toMatchObject({ pass: rateOf(lab.metric('ws_delivery_ratio')).total });
@@ -97,7 +97,7 @@ describe('rooms of the embedded target', () => {
     expect(target.stats().meetings.active).toBe(0);
   });
 
-  it('sends what was asked for: size and numbers that are numbers', async () => {
+  it('sends messages of the requested size, with numbers as JSON numbers', async () => {
     const heard: string[] = [];
     const server = await startServer();
     server.on('connection', (socket) => socket.on('message', (data) => heard.push(String(data))));
@@ -136,7 +136,7 @@ async function runPlain(behavior: object, url: string, forMs: string): Promise<W
   return lab;
 }
 
-describe('a target that does wrong', () => {
+describe('a misbehaving target', () => {
   async function rawServer(answer: (server: Server) => void): Promise<string> {
     const server = createServer();
     answer(server);
@@ -147,7 +147,7 @@ describe('a target that does wrong', () => {
 
   it.each([
     [
-      'answers 503',
+      'responds with 503',
       (server: Server) =>
         server.on('connection', (socket) => socket.once('data', () => socket.end('HTTP/1.1 503 No\r\ncontent-length: 0\r\n\r\n'))),
       'target status-503',
@@ -158,11 +158,11 @@ describe('a target that does wrong', () => {
       'target reset',
     ],
     [
-      'answers garbage',
+      'responds with garbage',
       (server: Server) => server.on('connection', (socket) => socket.once('data', () => socket.end('what?\r\n\r\n'))),
       'target garbage',
     ],
-    ['does not answer', (server: Server) => server.on('connection', (socket) => socket.on('error', () => {})), 'target connect-timeout'],
+    ['does not respond', (server: Server) => server.on('connection', (socket) => socket.on('error', () => {})), 'target connect-timeout'],
   ])('%s', async (_name, answer, cause) => {
     const url = await rawServer(answer);
     const lab = await runPlain({ url, connectTimeout: '200ms' }, url, '2s');
@@ -170,7 +170,7 @@ describe('a target that does wrong', () => {
     expect(lab.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });
 
-  it('says which part of the way was missing, and where a connection was lost', async () => {
+  it('reports the stage that timed out, and the address at which a connection was lost', async () => {
     const silent = await rawServer((server) => server.on('connection', (socket) => socket.on('error', () => {})));
     const server = await startServer();
     server.on('connection', (socket: WebSocket) => socket.terminate());
@@ -186,7 +186,7 @@ describe('a target that does wrong', () => {
     expect(left).toMatchObject({ cause: 'unanswered', example: expect.stringMatching(/: no response to the handshake in \d+ ms, then/) });
   });
 
-  it('reconnects as said after a lost connection, with messages that differ from those of the session before', async () => {
+  it('reconnects as configured after a lost connection, with message ids that differ from the previous session', async () => {
     const ids: string[] = [];
     const server = await startServer();
     server.on('connection', (socket: WebSocket) =>
@@ -206,12 +206,12 @@ describe('a target that does wrong', () => {
     expect(causesOf(lab)).toEqual(['target closed-1006']);
   });
 
-  it('counts what is not answered, and a join that never comes', async () => {
+  it('counts unanswered messages, and a join that times out', async () => {
     const server = await startServer();
     const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const roundTrip = { when: { contains: 'echo' }, id: '$.id', timeout: '50ms' };
     const lab = await runPlain({ url, send: { rate: 50, text: '${message.id}' }, roundTrip }, url, '400ms');
-    // All but those of the last 50 ms, which had time when the endpoint left.
+    // All messages count, except those of the last 50 ms, whose timeout had not expired when the endpoint left.
     const { pass, total } = rateOf(lab.metric('ws_rtt_answered'));
     const sent = counterOf(lab.metric('ws_msgs_sent'));
     expect([pass, total > sent - 5, total <= sent]).toEqual([0, true, true]);
@@ -222,7 +222,7 @@ describe('a target that does wrong', () => {
     expect(unjoined.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });
 
-  it('counts who is thrown out, and who leaves without the answer it waited for', async () => {
+  it('counts endpoints that are disconnected, and those that leave with a reply pending', async () => {
     const server = await startServer();
     const url = `ws://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const roundTrip = { when: { contains: 'echo' }, id: '$.id' };

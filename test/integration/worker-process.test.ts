@@ -1,5 +1,5 @@
-// The worker as a real process, as its node starts it: it works over the channel, it is gone when the channel or its
-// node is, it shrugs off signals that are meant for the node, and external programs go with it, even when it is killed.
+// Tests the worker as a real child process: it communicates over its IPC channel, exits when the channel or its node is
+// gone, ignores signals that are meant for the node, and takes its external programs with it even when it is killed.
 
 import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -29,7 +29,7 @@ interface Started {
   readonly exited: Promise<unknown>;
 }
 
-/** A worker with one program that sleeps for `seconds`, running. */
+/** Starts a worker with one running program that sleeps for `seconds`. */
 async function startWith(seconds: string): Promise<Started> {
   const behavior = { command: ['sh', '-c', `echo '{"type":"ready"}'; sleep ${seconds}`], targets: ['127.0.0.1:9'], heartbeat: '60s' };
   const group = { type: 'exec', load: { endpoints: 1, shape: [{ step: 1, for: '60s' }] }, behavior };
@@ -79,7 +79,7 @@ function processesWith(text: string): string[] {
 }
 
 describe('a worker process', () => {
-  it('is told what to do, says every second what it did, and ends on exit', async () => {
+  it('takes commands, reports every second, and ends on exit', async () => {
     const { child, said, exited } = await startWith('971.1');
     await expect.poll(() => said.filter(({ type }) => type === 'delta').length, { timeout: 10_000 }).toBeGreaterThan(1);
     const delta = said.findLast((message) => message.type === 'delta');
@@ -89,7 +89,7 @@ describe('a worker process', () => {
     await expect.poll(() => processesWith('sleep 971.1'), { timeout: 5_000 }).toEqual([]);
   });
 
-  it('ends when the channel closes, and shrugs off the signals of a terminal before', async () => {
+  it('ignores terminal signals, and ends when the channel closes', async () => {
     const { child, exited } = await startWith('971.2');
     child.kill('SIGINT');
     child.kill('SIGTERM');
@@ -100,7 +100,7 @@ describe('a worker process', () => {
   });
 
   const setpriv = needs('setpriv');
-  it.skipIf(setpriv.isMissing)(setpriv.title('takes its programs along when it is killed'), async () => {
+  it.skipIf(setpriv.isMissing)(setpriv.title('terminates its programs when it is killed'), async () => {
     const { child, exited } = await startWith('971.3');
     child.kill('SIGKILL');
     await exited;

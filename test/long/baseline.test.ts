@@ -1,4 +1,5 @@
-// Baselines through the real command line: kept in a folder and in a store, refused, compared with, and as a run's gate.
+// Tests baselines through the real command line: saving to a folder and to a store, rejection, comparison, and use as a
+// run's gate.
 
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -44,14 +45,14 @@ it.each(['kept', 'dir:store'])('saves, lists, compares with and removes one in %
   expect(await there('compare --baseline main good.json')).toEqual(said(104, 'no baseline main'));
 });
 
-it("takes neither a shortened run nor another scenario's name unasked", SLOW, async () => {
+it("saves neither a shortened run nor over another scenario's baseline without --force", SLOW, async () => {
   expect(await quilt('baseline save main short.json')).toEqual(said(104, 'ended early'));
-  expect(await quilt('baseline save main short.json --force')).toEqual(said(0, 'without its windows'));
+  expect(await quilt('baseline save main short.json --force')).toEqual(said(0, 'no per-window data'));
   expect(await quilt('baseline save main other.json')).toEqual(said(104, 'another scenario'));
   expect(await quilt('baseline save ../main good.json')).toEqual(said(104, 'a name made of letters'));
 });
 
-it('holds a run against the baseline beside its scenario', SLOW, async () => {
+it('compares a run with the baseline next to its scenario', SLOW, async () => {
   let delayMs = 20;
   const server = createServer((_request, response) => setTimeout(() => response.end(), delayMs));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -65,7 +66,7 @@ it('holds a run against the baseline beside its scenario', SLOW, async () => {
   delayMs = 300;
   const { code, text } = await quilt('run load/s.yaml --quiet --baseline quick --max-worse 10%');
   expect(text).toContain('first: baseline quick');
-  expect(text).not.toContain('from counts alone');
+  expect(text).not.toContain('based on counts only');
   expect(code).toBe(exitCodeOverBudget([baseline, summaryIn(join(cwd, 'runs/latest'))], text));
   await quilt('baseline save slow --force');
   expect(existsSync(join(cwd, 'load/baselines/slow.json'))).toBe(true);

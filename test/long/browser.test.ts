@@ -1,5 +1,6 @@
-// The endpoint type `browser` with a real Chromium, on pages of this file: compliance, steps and scripts, what it keeps a page
-// from, and a run of the built program. Its peer connections are in webrtc-chromium.test.ts.
+// Tests the `browser` endpoint type with a real Chromium on pages defined in this file: compliance, steps and scripts,
+// the restriction to the run's targets, and a run of the built program. Peer connections are tested in
+// webrtc-chromium.test.ts.
 
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -59,7 +60,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
   });
   afterAll(() => Promise.all([kit.close(), elsewhere.close(), server.close()]));
 
-  /** One life, until it is in or has ended by itself. */
+  /** Runs one session until it has joined or has ended. */
   async function visit(path: string, more: object = {}) {
     const harness = await createHarness(type, type.options.parse({ url: origin + path, ...more }), [origin]);
     onTestFinished(harness.close);
@@ -68,14 +69,14 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
     const ended = running.ended.then(() => {
       isEnded = true;
     });
-    await until('it is in or out', () => isEnded || harness.joined() > 0, PATIENCE_MS);
+    await until('it has joined or ended', () => isEnded || harness.joined() > 0, PATIENCE_MS);
     running.abort('leave');
     await ended;
     expect(harness.complaints).toEqual([]);
     return harness;
   }
 
-  it('is filled in and clicked, has vitals, and may say goodbye', async () => {
+  it('is filled in and clicked, reports Web Vitals, and can send a beacon when it closes', async () => {
     const steps = [
       { fill: '#who', with: '${endpoint.id}' },
       { pause: '200ms' },
@@ -107,9 +108,9 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
     ['/away', {}, 'broken', /^target-refused: 127.0.0.1:\d+ is not among/],
     ['/form', { steps: [{ click: 'a[[' }] }, 'broken', /^invalid-selector/],
     ['/form', { steps: [{ click: '${data.none}' }] }, 'broken', /^cannot-render/],
-    ['/form', { chromium: 'no such program' }, 'broken', /^browser-not-started: no Chromium/],
+    ['/form', { chromium: 'no such program' }, 'broken', /^browser-not-started: Chromium is not installed/],
     ['/form', { chromium: 'false' }, 'broken', /^browser-not-started: .*exit code 1/],
-  ] as const)('%s with %j ends the life with one cause', async (path, more, side, cause) => {
+  ] as const)('%s with %j ends the session with one cause', async (path, more, side, cause) => {
     const harness = await visit(path, more);
     expect(harness).toMatchObject({ failures: [], broken: [], [side]: [expect.stringMatching(cause)] });
     expect(harness.joined()).toBe(0);
@@ -121,7 +122,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
       .filter((line) => pattern.test(line))
       .map((line) => Number.parseInt(line, 10));
 
-  it("whose Chromium dies in a step is the generator's fault, and the next life has another", async () => {
+  it('whose Chromium dies in a step counts as a generator error, and the next session gets a new Chromium', async () => {
     const behavior = { url: `${origin}/form`, steps: [{ click: 'button' }, { wait: '#never' }], flags: [`--of-kit=${kit.folder}`] };
     const harness = await createHarness(type, type.options.parse(behavior), [origin]);
     onTestFinished(harness.close);
@@ -162,7 +163,7 @@ describe.skipIf(need.isMissing)(need.title('a page'), { timeout: PATIENCE_MS }, 
 
   it('is gone after kill -9 of its worker, even when Chromium hangs', async () => {
     startRun({ steps: [{ click: 'button' }] }, '60s');
-    await until('the page is there', () => said.length > 0, PATIENCE_MS);
+    await until('the page has loaded', () => said.length > 0, PATIENCE_MS);
     const chromiums = idsOf(/^\d+ \S*chrom/);
     expect(chromiums.length).toBeGreaterThan(0);
     for (const id of chromiums) process.kill(id, 'SIGSTOP');

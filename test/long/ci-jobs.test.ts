@@ -1,7 +1,7 @@
-// The CI jobs of docs/ci.md, carried out as their servers do: the shell lines are taken out of the page's YAML
-// and run by bash, each step of a GitHub job by itself with a summary file of its own, a GitLab job as one script. The
-// target is here, and `my-service.yaml` drives it. The one line that needs a registry, `npm install --global`, installs
-// this checkout's program instead: `npm` is a script in PATH that does nothing, and `quilt-swarm` another that starts it.
+// Runs the CI jobs of docs/ci.md as their servers would. The shell lines are extracted from the page's YAML and run by
+// bash: each step of a GitHub job separately with its own summary file, and a GitLab job as one script.
+// `my-service.yaml` loads a local target. `npm install --global` would need a registry, so `npm` is a script on PATH
+// that does nothing, and `quilt-swarm` is a script that starts this checkout's program.
 
 import { spawn } from 'node:child_process';
 import { chmodSync, copyFileSync, existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -52,7 +52,7 @@ beforeAll(async () => {
 }, PATIENCE_MS);
 afterAll(() => kit.close());
 
-/** As both servers start it: the first line that fails ends the script. */
+/** Runs a script as both servers do: the first failing line ends it. */
 async function bash(script: string, environment: Record<string, string> = {}): Promise<{ status: number | null; shown: string }> {
   const PATH = [join(kit.folder, 'bin'), process.env.PATH].join(delimiter);
   const env = { ...process.env, ...kit.environment, QUILT_SWARM: 'the-program', PATH, ...environment };
@@ -62,7 +62,7 @@ async function bash(script: string, environment: Record<string, string> = {}): P
   return { status, shown: out + err };
 }
 
-/** Names of the tests that a CI server would show as failed. */
+/** Returns the names of the tests that a CI server would show as failed. */
 function failedIn(path: string): { tests: number; failed: string[] } {
   const failed: string[] = [];
   let name = '';
@@ -83,7 +83,7 @@ it('the GitHub job passes, and its page has the result and the comparison', { ti
       expect(uses).toMatch(/^actions\/(checkout|upload-artifact)@v\d+$/);
       continue;
     }
-    // What the page says of the baseline, for the first run of a new job.
+    // Creates the baseline as the page describes for the first run of a new job.
     if (run.includes(' compare ')) copyFileSync(join(kit.folder, 'runs', 'latest', 'summary.json'), join(kit.folder, 'baseline.json'));
     const summary = join(kit.folder, `step-${index}.md`);
     const { status, shown } = await bash(run, { GITHUB_STEP_SUMMARY: summary });
@@ -99,7 +99,7 @@ it('the GitHub job passes, and its page has the result and the comparison', { ti
   expect(globSync(kept?.with?.path ?? '', { cwd: kit.folder }).map((path) => path.split('/').at(-1))).toContain('summary.json');
 });
 
-it('the GitLab job fails by its budget when the service has become slow, and says where', { timeout: PATIENCE_MS }, async () => {
+it('the GitLab job fails its budget when the service has become slow, and names the request', { timeout: PATIENCE_MS }, async () => {
   const settings = { method: 'PATCH', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ serviceTimeMs: 1000 }) };
   expect((await fetch(`${kit.target.url}/api/settings`, settings)).status).toBe(200);
   const { script, artifacts } = gitlab.load;

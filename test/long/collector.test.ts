@@ -1,4 +1,4 @@
-// A report is written with breaks. What happens in them must not show in its files.
+// The collector yields while it writes a report. Events during those pauses must not affect the report's files.
 
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ import { scenarioOf } from '../../tools/sim/final-report.ts';
 import { framed } from '../support/swarm-windows.ts';
 import { makeWindow } from '../support/windows.ts';
 
-it('lets a late window, and a node that wants to leave, wait until the report is whole', { timeout: 60_000 }, async () => {
+it('makes a late window and a departing node wait until the report is complete', { timeout: 60_000 }, async () => {
   const { state, plan, manifest, lostAtMs, end } = simulate(1, 40);
   const runFolder = openRunFolder(mkdtempSync(join(tmpdir(), 'quilt-collector-')));
   onTestFinished(() => {
@@ -26,7 +26,7 @@ it('lets a late window, and a node that wants to leave, wait until the report is
   const summarized = Promise.withResolvers<void>();
   let looks = 0;
   const collector = new Collector({
-    // Every step seems long enough for a break.
+    // Makes every step appear long enough to yield.
     clock: { ...createRuntimeClock(monotonicNowMs, wallNowMs), nowMs: () => 1000 * looks++ },
     log: { info() {}, warn() {} },
     runFolder,

@@ -1,6 +1,6 @@
-// A simulator build that the operator names: a scenario uses it as ./extras/NAME, from a folder for a run on this
-// computer, and from a git revision for machines of a launch, which get it with the program. What lies in the folder by
-// now is another build, and must not be the one that runs.
+// Tests a simulator build that the operator passes with --with, and that a scenario uses as ./extras/NAME. A local run
+// takes it from a folder. A launch takes it from a git revision and ships it with the program; the folder's current
+// content is a different build and must not run.
 
 import { execFileSync } from 'node:child_process';
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -53,13 +53,13 @@ const passed = ({ code, out, err }: Awaited<ReturnType<SwarmKit['run']>>): void 
   expect(summary).toMatchObject({ load: { total: { started: 2, failed: 0 } } });
 };
 
-describe.skipIf(need.isMissing)(need.title('a build that is named'), { timeout: PATIENCE_MS * 2 }, () => {
-  it('is used as it lies, by nodes on this computer', async () => {
+describe.skipIf(need.isMissing)(need.title('a build passed with --with'), { timeout: PATIENCE_MS * 2 }, () => {
+  it('is used from its folder by local nodes', async () => {
     const ran = await kit.run('run', 'probes.yaml', '-n', '2', '--with', `sim=${build}`, '--json');
     passed(ran);
   });
 
-  it.skipIf(long.isMissing)(long.title('is used as it was at a revision, by machines of a launch'), async () => {
+  it.skipIf(long.isMissing)(long.title('is used from a git revision by the instances of a launch'), async () => {
     writeFileSync(join(build, 'bin', 'probe.sh'), '#!/bin/sh\nexit 1\n');
     const ran = await kit.run('launch', 'probes.yaml', '--on', 'local:eu:c1=1', '--with', `sim=${build}#HEAD`, '--json');
     passed(ran);
@@ -67,12 +67,12 @@ describe.skipIf(need.isMissing)(need.title('a build that is named'), { timeout: 
   });
 
   it.each([
-    [['--with', 'sim=nowhere'], 'nowhere is not there'],
+    [['--with', 'sim=nowhere'], 'nowhere does not exist'],
     [['--with', 'sim=build#v9'], 'git'],
-    [['--with', 'SIM=build'], 'cannot be read'],
+    [['--with', 'SIM=build'], 'invalid --with SIM=build'],
     [['--with', 'sim=build', '--with', 'sim=build'], 'two extras are named sim'],
-    [[], 'there is no file ./extras/sim/bin/probe.sh'],
-  ])('with %j is refused before anything starts', async (flags, words) => {
+    [[], 'file ./extras/sim/bin/probe.sh does not exist'],
+  ])('with %j is rejected before anything starts', async (flags, words) => {
     const ran = await kit.run('validate', 'probes.yaml', ...flags);
     expect({ code: ran.code, err: ran.err() }).toMatchObject({ code: 104, err: expect.stringContaining(words) });
   });

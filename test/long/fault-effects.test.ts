@@ -1,4 +1,4 @@
-// What faults do within a cgroup of the test's own, which is named as a unit's is. A script stands in for systemctl.
+// Tests the effects of faults in a dedicated cgroup that is named like a systemd unit. A script mocks systemctl.
 
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -17,7 +17,7 @@ import { until } from '../support/until.ts';
 const unit = `quilt-test-${process.pid}.service`;
 const isUnified = existsSync('/sys/fs/cgroup/cgroup.controllers');
 const [cpu = '', memory = ''] = ['cpu', 'memory'].map((controller) => join('/sys/fs/cgroup', isUnified ? '' : controller, unit));
-const need = needFor(isWritable(join(memory, '../cgroup.procs')) ? '' : 'no cgroups can be made here');
+const need = needFor(isWritable(join(memory, '../cgroup.procs')) ? '' : 'cgroups cannot be created here');
 
 describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
   let folder: string;
@@ -48,23 +48,23 @@ describe.skipIf(need.isMissing)(need.title('in a unit'), () => {
     vi.unstubAllEnvs();
   });
 
-  it('a hog computes', async () => {
+  it('a CPU hog uses CPU time', async () => {
     const playing = play(hands, faultOf('cpu-hog', { cores: 2, within: 'mixer' }));
     await playing.first;
     const hog = members().find((pid) => pid !== shell.pid)!;
     const before = cpuSecondsOf(hog);
-    await until('it has computed', () => cpuSecondsOf(hog) > before + 0.3);
+    await until('it has used CPU time', () => cpuSecondsOf(hog) > before + 0.3);
     await playing.heal();
     expect(members()).toEqual([shell.pid]);
   });
 
   it('a leak beyond the limit is killed, and the service is not', async () => {
     const { last } = play(hands, faultOf('memory-leak', { size: '80MB', over: '300ms', within: 'mixer' }));
-    expect(await last).toEqual({ is: 'healed', why: expect.stringContaining('memory runs out') });
+    expect(await last).toEqual({ is: 'healed', why: expect.stringContaining('the OOM killer') });
     expect(members()).toEqual([shell.pid]);
   });
 
-  it('a child that has inherited the lack of descriptors is healed too', async () => {
+  it('a child that inherited the descriptor limit is healed too', async () => {
     const before = softFileLimitOf(shell.pid!);
     const playing = play(hands, faultOf('descriptors', { process: 'mixer', leave: 2 }));
     await playing.first;

@@ -1,5 +1,6 @@
-// The dear half of the compliance suite of fault types: each that scouts carry out is really applied and healed, and the host
-// is as it was, byte for byte. A new type is tested because it exists; test/support/fault-stage.ts must be able to see it.
+// The slow half of the compliance suite for fault types. Each type that scouts execute is really applied and healed,
+// and the host must be exactly as before. New types are tested automatically, so test/support/fault-stage.ts must be
+// able to observe their effect.
 
 import { execFile, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -14,10 +15,10 @@ const OWN = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-chil
 const STAGE = fileURLToPath(new URL('../support/fault-stage.ts', import.meta.url));
 const CAN = 'test -w /dev/loop-control && test -w /sys/fs/cgroup/cgroup.procs -o -w /sys/fs/cgroup/blkio';
 const probe = (): string =>
-  spawnSync('unshare', [...OWN, 'sh', '-c', CAN]).status === 0 ? '' : 'no namespaces, cgroups and loop devices can be made here';
+  spawnSync('unshare', [...OWN, 'sh', '-c', CAN]).status === 0 ? '' : 'namespaces, cgroups and loop devices cannot be created here';
 const need = needsCapability(probe, 'unshare', 'nft', 'tc', 'ip', 'faketime', 'mkfs.ext4');
 
-/** Beyond that something has changed. */
+/** Specific effects that are checked in addition to any change. */
 const SHOWS: Readonly<Record<string, object>> = {
   clock: { hoursAhead: 1 },
   'disk-full': { isFull: true },
@@ -27,7 +28,7 @@ const SHOWS: Readonly<Record<string, object>> = {
 
 for (const type of (await loadFaultTypes()).values()) {
   if (type.actor !== 'scout') continue;
-  it(`${type.type} is applied, and leaves nothing`, async ({ skip }) => {
+  it(`${type.type} is applied, and leaves nothing behind`, async ({ skip }) => {
     skip(need.isMissing, need.reason);
     const lack = await type.lacks(lookAtHost(), type.options.parse(type.example));
     skip(lack !== null, lack ?? '');

@@ -1,6 +1,6 @@
-// The h323 endpoint type and the embedded target against a stack that is not ours: Asterisk's. Every pair of procedures
-// in both directions, judged by the PIN that Asterisk reads and the echo that comes back. Keys go to it by H.245: this
-// Asterisk reads no RFC 4733 in H.323 calls, not even its own.
+// Tests the h323 endpoint type and the embedded target against an independent stack, that of Asterisk. Every pair of
+// procedures is tested in both directions, and verified by the PIN that Asterisk reads and by the echo. DTMF is sent
+// over H.245, because this Asterisk does not read RFC 4733 in H.323 calls, not even its own.
 
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { startTarget } from '../../tools/target/target.ts';
@@ -20,14 +20,14 @@ async function serve(init?: AsteriskInit) {
   return asterisk;
 }
 
-/** One endpoint and one call for each behaviour. */
+/** Runs one endpoint and one call for each behavior. */
 async function run(server: string, behaviors: readonly object[]) {
   const load = { endpoints: 1, shape: [{ step: 1, for: '30s' }] };
   const common = { server, media: { dtmf: 'h245', firstPacketWithin: '20s' }, do: [{ talk: '3s' }, LEAVE] };
   const groups = Object.fromEntries(behaviors.map((own, index) => [`g${index}`, { type: 'h323', load, behavior: { ...common, ...own } }]));
   const lab = await startLab({ scenario: JSON.stringify({ name: 'asterisk', groups }), targets: ['127.0.0.1:*'] });
   onTestFinished(() => lab.close());
-  // Who was called stays to wait for the next call.
+  // A callee stays to wait for the next call, so the run is not awaited.
   void lab.runAll();
   await expect.poll(() => rateOf(lab.metric('h323_call_failed')).total, PATIENTLY).toBe(behaviors.length);
   return {
@@ -70,11 +70,11 @@ describe.skipIf(need.isMissing)(need.title('Asterisk'), { timeout: 90_000 }, () 
     expect([causes, pins(), samples('early_media'), samples('call_setup')]).toEqual([[], ['4711'], 1, 1]);
   });
 
-  it('sends keys as events unasked, and is held', async () => {
+  it('sends unnegotiated DTMF events, and can be put on hold', async () => {
     const { server } = await serve();
     const { causes, samples, sum } = await run(server, [{ call: NUMBERS.pressing, do: [{ talk: '4s' }, { hold: '200ms' }, LEAVE] }]);
     expect([causes, ...['hold', 'resume'].map((method) => samples('request_duration', { method }))]).toEqual([[], 1, 1]);
-    // Three keys are 15 packets at least; one of sound may come after our goodbye.
+    // Three digits are at least 15 packets. One audio packet can arrive after the call has been released.
     expect(sum('rtp_rejected')).toBeLessThan(15);
     expect(samples('mos')).toBeGreaterThan(0);
   });
@@ -93,7 +93,7 @@ describe.skipIf(need.isMissing)(need.title('Asterisk'), { timeout: 90_000 }, () 
     ['h245signal', { event: 0, input: 3 }],
     ['h245alphanumeric', { event: 0, input: 3 }],
     ['q931keypad', { event: 0, input: 3 }],
-  ])('calls the embedded target, which reads its keys by %s', async (mode, digits) => {
+  ])('calls the embedded target, which reads its DTMF by %s', async (mode, digits) => {
     const h323Port = await freePort();
     const target = await startTarget({ h323Port });
     onTestFinished(async () => void (await target.stop()));

@@ -1,5 +1,5 @@
-// The h323 endpoint type inside a real worker host, against the embedded target's bridge and gatekeeper and against
-// itself: the steps under each procedure, every codec, waiting for calls, and what the target does wrong as causes.
+// Tests the h323 endpoint type in a real worker host, against the embedded target's bridge and gatekeeper and against
+// itself: the steps under each procedure, every codec, incoming calls, and the error causes for failures of the target.
 
 import { expect, it, onTestFinished } from 'vitest';
 import { startTarget } from '../../tools/target/target.ts';
@@ -35,7 +35,7 @@ it.each([
   ['G7221', 'H263', 'h245', { fastConnect: false }],
   ['G722', 'H264', 'rfc4733', { fastConnect: false, tunnelling: false }],
   ['opus', 'H264', 'h245', { earlyH245: true }],
-])('every step, with %s, %s, keys by %s and %j', async (audio, video, dtmf, procedures) => {
+])('runs every step with %s, %s, DTMF by %s and %j', async (audio, video, dtmf, procedures) => {
   const { target, server } = await serve();
   const media = { audio: { codec: audio }, video: { codec: video }, content: 'video-150k', dtmf };
   const steps = [{ roundTrip: true }, { content: '300ms' }, { dtmf: '1#' }, { mute: '50ms' }, { hold: '50ms' }, { talk: '1200ms' }, LEAVE];
@@ -50,23 +50,26 @@ it.each([
   expect(target.stats().h323?.digits).toEqual(dtmf === 'h245' ? { event: 0, input: 2 } : { event: 2, input: 0 });
 });
 
-it.each(['direct', 'routed'] as const)('rooms call each other by a gatekeeper, %s, and one sees what the other presents', async (mode) => {
-  const { server, register } = await serve({ gatekeeperMode: mode, gatekeeperAuth: 'on' });
-  const both = { server, register, auth: { password: 'secret' }, fastConnect: false };
-  const media = (codec: string) => ({ audio: { codec, accept: ['PCMU', 'opus'] }, content: 'video-150k' });
-  const steps = [{ content: '600ms' }, { content: '600ms' }, LEAVE];
-  const { causes, samples } = await run({
-    answering: group({ ...both, from: '7${endpoint.index}', media: media('PCMU') }, [{ step: 2, for: '5s' }]),
-    calling: group({ ...both, call: '7${endpoint.index}', media: media('opus'), do: steps }, [
-      { step: 0, for: '1s' },
-      { step: 2, for: '4s' },
-    ]),
-  });
-  expect(causes).toEqual([]);
-  expect([samples('register_duration'), samples('mos'), samples('rtp_first_packet', { media: 'content' })]).toEqual([4, 4, 4]);
-});
+it.each(['direct', 'routed'] as const)(
+  "rooms call each other through a gatekeeper (%s), and one receives the other's presentation",
+  async (mode) => {
+    const { server, register } = await serve({ gatekeeperMode: mode, gatekeeperAuth: 'on' });
+    const both = { server, register, auth: { password: 'secret' }, fastConnect: false };
+    const media = (codec: string) => ({ audio: { codec, accept: ['PCMU', 'opus'] }, content: 'video-150k' });
+    const steps = [{ content: '600ms' }, { content: '600ms' }, LEAVE];
+    const { causes, samples } = await run({
+      answering: group({ ...both, from: '7${endpoint.index}', media: media('PCMU') }, [{ step: 2, for: '5s' }]),
+      calling: group({ ...both, call: '7${endpoint.index}', media: media('opus'), do: steps }, [
+        { step: 0, for: '1s' },
+        { step: 2, for: '4s' },
+      ]),
+    });
+    expect(causes).toEqual([]);
+    expect([samples('register_duration'), samples('mos'), samples('rtp_first_packet', { media: 'content' })]).toEqual([4, 4, 4]);
+  },
+);
 
-it('who is held by an empty capability set misses nothing', async () => {
+it('an endpoint held by an empty capability set records no loss', async () => {
   const { server, register } = await serve();
   const both = { server, register, media: { video: 'video-150k' } };
   const { causes, trend } = await run({
@@ -85,13 +88,13 @@ it.each([
   ['dropped', { sipDropAfterMs: 50 }, {}],
   ['no-answer', { sipAnswerDelayMs: 10_000 }, { answerTimeout: '300ms' }],
   ['register-auth-rejected', { gatekeeperAuth: 'on' }, { auth: { password: 'wrong' } }],
-] as const)("%s is the target's", async (cause, settings, behavior) => {
+] as const)('%s is a target error', async (cause, settings, behavior) => {
   const { server, register } = await serve(settings);
   const { causes } = await run({ rooms: group({ server, call: 'echo', ...('auth' in behavior && { register }), ...behavior }) });
   expect(causes).toEqual([`target ${cause}`]);
 });
 
-it("a listenPort that is taken is the generator's", async () => {
+it('a listenPort that is in use is a generator error', async () => {
   const { server, target } = await serve();
   const { causes } = await run({ rooms: group({ server, listenPort: target.h323Port }) });
   expect(causes).toEqual(['generator listen-port']);

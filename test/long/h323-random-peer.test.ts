@@ -1,6 +1,6 @@
-// Whole calls and registrations with a peer that says valid things at random: messages drawn from the tables, with numbers
-// and identifiers that often fit, so that they get past the first check. Nothing may throw, go where it was not admitted,
-// or be left afterwards.
+// Fuzzes complete calls and registrations with a peer that sends random valid messages. They are drawn from the ASN.1
+// tables, with numbers and identifiers that often match, so that they pass the first check. Nothing may throw, contact
+// an address that was not admitted, or leak.
 
 import { expect, it } from 'vitest';
 import { createRng, type Rng } from '../../node/base/rng.ts';
@@ -33,7 +33,7 @@ const CODEC_PATHS = [
   ['videoData', 'extendedVideoCapability', 'videoCapabilityExtension'],
 ];
 
-/** `fitting`: values for a field, of which one is mostly taken. */
+/** `fitting` returns plausible values for a field, one of which is usually chosen. */
 function draw<Value>(rng: Rng, type: Type<Value>, fitting: (name: string, type: Type) => readonly unknown[], path: Path = []): Value {
   const given = (name: string, member: Type): unknown => {
     const values = rng.below(8) === 0 ? [] : fitting(name, member);
@@ -68,7 +68,7 @@ function controlOf(rng: Rng): Uint8Array {
   return encodePer(type, draw(rng, type, fitsControl, rng.below(2) === 0 ? [] : oneOf(rng, CONTROL_PATHS)));
 }
 
-it.each(SEEDS)('an H.245 session ends once at most, and waits for nothing for ever (seed %i)', (seed) => {
+it.each(SEEDS)('an H.245 session ends at most once, and never waits forever (seed %i)', (seed) => {
   const rng = createRng(seed);
   const init = { audio: ['G7221', 'opus', 'PCMA'], video: ['H264', 'H263'], content: ['H264', 'H263'], random: rng.float };
   const [side, other] = [new Side(init), new Side(init)];
@@ -85,7 +85,7 @@ it.each(SEEDS)('an H.245 session ends once at most, and waits for nothing for ev
   expect([side.control.dueMs(), ...side.ends.slice(1)]).toEqual([Infinity]);
 });
 
-it.each(SEEDS)('a call tells its end last and once, and dials no stranger (seed %i)', async (seed) => {
+it.each(SEEDS)('a call reports its end last and once, and dials no unadmitted address (seed %i)', async (seed) => {
   const rng = createRng(seed);
   const lab = new StackLab();
   const words = () => ['fast', 'tunnel', 'early'].filter(() => rng.below(3) > 0).join(' ');
@@ -111,7 +111,7 @@ it.each(SEEDS)('a call tells its end last and once, and dials no stranger (seed 
   expect(lab.tcp.dialled).not.toContainEqual(UNINVITED);
 });
 
-it.each(SEEDS)('a registration sends to no stranger, and keeps no call (seed %i)', async (seed) => {
+it.each(SEEDS)('a registration sends to no unadmitted address, and leaks no call (seed %i)', async (seed) => {
   const rng = createRng(seed);
   const lab = new RasLab();
   const barred: Uint8Array[] = [];
