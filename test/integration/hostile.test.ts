@@ -1,6 +1,6 @@
-// A run under attack: strangers at the TCP ports, an insider that holds the swarm key and says everything that protocol
-// allows and forbids, rubbish at the control socket, orders of somebody else. What counts: the run delivers its plan
-// and passes, every refusal is in `status`, and nobody is gone but the attackers.
+// Tests a run with hostile peers on loopback: unauthenticated TCP clients, an insider that has the swarm key and sends
+// valid and invalid protocol messages, garbage on the control socket, and commands signed with the wrong key. The run
+// must deliver its plan and pass, `status` must count every rejection, and no legitimate node may be lost.
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -62,11 +62,11 @@ async function insider({ swarmKey, swarmId }: Ticket, seed: Uint8Array, addresse
   for (const address of addresses) await host.dial(multiaddr(address));
   const { gossip } = host.services;
   for (const topic of topics) gossip.subscribe(topic);
-  await until('all nodes take its gossip', () => topics.every((topic) => gossip.getSubscribers(topic).length === addresses.length));
+  await until('all nodes subscribe to its gossip', () => topics.every((topic) => gossip.getSubscribers(topic).length === addresses.length));
   return host;
 }
 
-/** Says the chunks on a stream of the protocol to everybody connected; being cut or held off meanwhile is expected. */
+/** Sends the chunks to every connected peer on a stream of the protocol. Resets and backpressure are expected. */
 async function say(host: Host, protocol: string, chunks: readonly Uint8Array[]): Promise<void> {
   const sayTo = async (connection: Connection): Promise<void> => {
     const stream = await connection.newStream(protocol);
@@ -81,7 +81,7 @@ const framed = (bytes: Uint8Array): Uint8Array => {
   return Buffer.concat([length, bytes]);
 };
 
-/** Everything an insider may try to write into the log, sealed by its own key unless said otherwise. */
+/** Builds the log entries that an insider might try to write. They are sealed with its own key unless noted. */
 function hostileEntries({ swarmId }: Ticket, status: StatusView): { entries: Entry[]; foreign: Entry; forged: Entry } {
   const me = makeIdentity();
   const codec = createEntryCodec(swarmId);
@@ -117,7 +117,7 @@ function hostileEntries({ swarmId }: Ticket, status: StatusView): { entries: Ent
   add('stop', order({ order: 'stop', runId, mode: 'now', reason: 'mine' }));
   add('scale', order({ order: 'scale', runId, scale: { group: '*', factor: 0, atMs: 0 } }));
   add('done', { windowLast: 1, teardownFailures: 9 });
-  // A gap in the chain, a wrong predecessor, another author's name, another swarm.
+  // A wrong predecessor, a gap in the chain, another author's ID, and another swarm's ID.
   entries.push(write('bye', { reason: 'x' }, { prev: '00'.repeat(32) }));
   entries.push(write('bye', { reason: 'x' }, { seq: 500, prev: '11'.repeat(32), lamport: 500 }));
   const forged = write('bye', { reason: 'x' }, { author: victim, seq: 1, prev: '' });
@@ -186,8 +186,8 @@ async function attackStreams(host: Host, { swarmId }: Ticket): Promise<void> {
 }
 
 /**
- * As a member with a hello of its own: forges a victim's windows and acknowledgements, repeats its own window, and floods.
- * The member never reports its status, so it gets no load.
+ * Joins with a `hello` entry, then forges a victim's windows and acknowledgments, repeats its own window, and floods.
+ * The member never reports its status, so it is assigned no load.
  */
 async function attackDelivery(
   host: Host,
@@ -235,12 +235,12 @@ function attackSockets(ports: readonly number[], controlPath: string): void {
     talkTo(controlPath, text);
 }
 
-it('passes under attack, and counts what it refused', { timeout: PATIENCE_MS * 2 }, async () => {
+it('passes under attack and counts the rejections', { timeout: PATIENCE_MS * 2 }, async () => {
   const ran = kit.start('run', kit.scenario('attacked', { holdS: 20 }), '--nodes', '2', '--json');
-  await until('there is a run folder', () => ran.err().includes('forming'), PATIENCE_MS);
+  await until('the run folder exists', () => ran.err().includes('forming'), PATIENCE_MS);
   const folder = kit.runFolder();
   const seed = seedFolder(folder);
-  const status = await kit.untilStatus(seed, 'the load is on', ({ board }) => board.endpointsActive === 12, true);
+  const status = await kit.untilStatus(seed, 'the load is running', ({ board }) => board.endpointsActive === 12, true);
   const ticket = decodeTicket(readFileSync(join(folder, 'ticket'), 'utf8'), wallNowMs());
   if (!ticket.ok) throw new Error('no ticket');
   const entriesFile = readFileSync(join(folder, 'entries.jsonl'), 'utf8');
@@ -256,13 +256,17 @@ it('passes under attack, and counts what it refused', { timeout: PATIENCE_MS * 2
   await attackLog(host, ticket.value, status);
   const isKnown = () => kit.untilStatus(seed, 'the member is known', ({ nodes }) => nodes.some(({ node }) => node === me.nodeId));
   await attackDelivery(host, me, ticket.value, status, isKnown);
-  await kit.untilStatus(seed, 'the flood is cut off', ({ counters }) => (counters['delivery-over-limit'] ?? 0) > 0);
+  await kit.untilStatus(seed, 'the flood is rate-limited', ({ counters }) => (counters['delivery-over-limit'] ?? 0) > 0);
   await attackStreams(host, ticket.value);
   attackSockets(
     addresses.map((address) => Number(address.split('/')[4])),
     socketPathOf(seed),
   );
-  const after = await kit.untilStatus(seed, 'strangers are refused', ({ counters }) => (counters.refusedConnections ?? 0) > 0);
+  const after = await kit.untilStatus(
+    seed,
+    'unauthenticated connections are rejected',
+    ({ counters }) => (counters.refusedConnections ?? 0) > 0,
+  );
   const counted = Object.keys(after.counters)
     .filter((name) => (after.counters[name] ?? 0) > 0)
     .join('\n');

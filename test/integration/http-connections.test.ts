@@ -1,5 +1,6 @@
-// How connections live, against servers that count them: answers without a body keep theirs, a request that meets a
-// closing one is sent again, and http:// and https://, own and shared ones, do the same.
+// Tests the HTTP connection lifecycle against servers that count connections. Responses without a body keep the
+// connection open, and a request that races with a closing connection is resent. The cases cover HTTP and HTTPS with
+// per-endpoint and shared connections.
 
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
@@ -38,7 +39,7 @@ async function run(behavior: object, port: number): Promise<WorkerLab> {
 
 const OK = 'HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok';
 
-/** Answers the first request of each connection; `next` is what it does with the connection then, and with later requests. */
+/** Responds to the first request on each connection. `next.answered` runs after that response, and `next.asked` handles later requests. */
 function answerOnce(next: { readonly answered?: (socket: Socket) => void; readonly asked?: (socket: Socket) => void }): {
   readonly onSocket: (socket: Socket) => void;
   readonly asked: () => number;
@@ -59,8 +60,8 @@ function answerOnce(next: { readonly answered?: (socket: Socket) => void; readon
 }
 
 /**
- * Closes it when the answer was read, and holds the process until the next request is due, 100 ms later: timers come
- * before news from sockets, so that it is sent before anybody reads that the connection is closed.
+ * Closes the connection after the response is read, then blocks the process until the next request is due 100 ms later.
+ * Timers run before socket events, so the client sends the request before it sees the close.
  */
 async function closeUnseen(socket: Socket): Promise<void> {
   for (let turn = 0; turn < 3; turn++) await setImmediate();
@@ -73,7 +74,7 @@ describe.each(['http', 'https'])('%s', (scheme) => {
     listen(scheme === 'http' ? createServer(onSocket) : createTlsServer(selfSigned(), onSocket));
   const call = (port: number, method: string) => ({ url: `${scheme}://127.0.0.1:${port}/`, method, think: '100ms', repeat: 4 });
 
-  it.each(['per-endpoint', 'shared'])('a request that meets a closing connection is sent again: %s', async (connections) => {
+  it.each(['per-endpoint', 'shared'])('resends a request that races with a closing connection: %s', async (connections) => {
     const { onSocket, asked } = answerOnce({ answered: closeUnseen });
     const port = await listenTo(onSocket);
     const lab = await run({ repeat: 1, insecureTls: true, connections, requests: [{ ...call(port, 'POST'), text: 'x' }] }, port);
@@ -87,7 +88,7 @@ describe.each(['http', 'https'])('%s', (scheme) => {
     ['GET', 0],
     ['GET', 10],
     ['GET', 50],
-  ])('one that the server had is not: %s, closed after %i ms', async (method, ms) => {
+  ])('does not resend a request that the server received: %s, closed after %i ms', async (method, ms) => {
     const { onSocket, asked } = answerOnce({
       asked: (socket) => void (ms === 0 ? socket.destroy() : setTimeout(() => socket.destroy(), ms)),
     });
@@ -102,7 +103,7 @@ describe.each(['http', 'https'])('%s', (scheme) => {
 it.each([
   ['GET', 1],
   ['POST', 0],
-])('a reset alone is the end of an idle connection where that was due, for what may be done twice: %s', async (method, resent) => {
+])('treats a bare reset after the known idle timeout as an idle close, for idempotent methods only: %s', async (method, resent) => {
   let isSeen = false;
   const { onSocket } = answerOnce({
     answered(socket) {
@@ -127,13 +128,13 @@ it.each([
   expect([counterOf(lab.metric('http_reqs_resent')), lab.errors().length]).toEqual([resent, 1 - resent]);
 });
 
-it('a new connection that is closed without an answer is a failure', async () => {
+it('fails a request when a new connection closes without a response', async () => {
   const port = await listen(createServer((socket) => socket.on('error', () => {}).once('data', () => socket.destroy())));
   const lab = await run({ repeat: 1, retryPause: '5ms', requests: [{ url: `http://127.0.0.1:${port}/` }] }, port);
   expect(lab.errors().map(({ cause, count }) => `${cause} ${count}`)).toEqual(['reset 1']);
 });
 
-it('answers without a body leave the connection open', async () => {
+it('keeps the connection open after a response without a body', async () => {
   const server = createServer((socket) => {
     socket.on('error', () => {});
     socket.on('data', (bytes) =>

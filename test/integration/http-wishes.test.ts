@@ -1,5 +1,5 @@
-// What people ask of a load test of the web, against servers that write down what they get: logins of all kinds, files,
-// loops and choices, proxies, certificates of their own, and a target that wants to be left alone for a while.
+// Tests HTTP journey features against servers that record their requests: authentication, uploads, loops and weighted
+// choices, proxies, custom certificates, and Retry-After.
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -77,7 +77,7 @@ it('follows conditions, loops and choices', async () => {
   expect(seen).toEqual(['/me', '/admin', '/job', '/job', '/job', '/a', '/b', '/b', '/a', '/b', '/b', '/end']);
 });
 
-it('chooses by weight, and tells a loop that ended without what it waited for', async () => {
+it('chooses by weight, and reports a loop that ends without meeting its condition', async () => {
   const seen = new Map<string, number>();
   const port = await serve((request, response) => {
     seen.set(request.url ?? '', (seen.get(request.url ?? '') ?? 0) + 1);
@@ -107,18 +107,18 @@ it('chooses by weight, and tells a loop that ended without what it waited for', 
   expect(often + seldom).toBeLessThan(450);
   expect(seen.get('/job')).toBe(4);
   expect(lab.errors().map(({ cause, example }) => `${cause}: ${example}`)).toEqual([
-    'until-unmet: the last round is over, and this does not hold: ${captured.state} equals done',
+    'until-unmet: the loop ended without meeting its condition: ${captured.state} equals done',
   ]);
 });
 
-it('a journey with nothing to do this time rests', async () => {
+it('pauses after an iteration that sends no request', async () => {
   const port = await serve((_, response) => void response.end());
   const requests = [{ if: { value: '${endpoint.index}', above: 5 }, url: `http://127.0.0.1:${port}/` }];
   const lab = await run({ repeat: 3, retryPause: '5ms', requests }, [port]);
   expect([counterOf(lab.metric('http_reqs')), counterOf(lab.metric('iterations'))]).toEqual([0, 3]);
 });
 
-it('keeps one item of a list', async () => {
+it('captures one item of a list', async () => {
   const rooms = [
     { id: 9007199254740993n, state: 'full', owner: { name: 'ann' } },
     { id: 2, state: 'open', owner: { name: 'ben' } },
@@ -157,7 +157,7 @@ it('keeps one item of a list', async () => {
   expect(seen[2]).toBe('/x/p/2');
 });
 
-it('logs in by basic, bearer and digest', async () => {
+it('authenticates with Basic, Bearer and Digest', async () => {
   const seen: string[] = [];
   const md5 = (text: string): string => createHash('md5').update(text).digest('hex');
   const port = await serve((request, response) => {
@@ -197,7 +197,7 @@ it('logs in by basic, bearer and digest', async () => {
   ]);
 });
 
-it('a wrong password is told once, and not tried for ever', async () => {
+it('reports a wrong password once and does not retry indefinitely', async () => {
   let requests = 0;
   const port = await serve((_, response) => {
     requests++;
@@ -207,7 +207,7 @@ it('a wrong password is told once, and not tried for ever', async () => {
   expect([requests, lab.errors().map(({ cause, count }) => `${cause} ${count}`)]).toEqual([2, ['status-401 1']]);
 });
 
-it('uploads files, and sends fields several times', async () => {
+it('uploads files and sends repeated fields', async () => {
   const bytes = Buffer.from([0, 255, 13, 10, 45, 45, 128]);
   writeFileSync(join(folder, 'a "b".bin'), bytes);
   const seen: FormData[] = [];
@@ -255,7 +255,7 @@ it('uploads files, and sends fields several times', async () => {
   expect(Buffer.from((await files[0]?.arrayBuffer()) ?? new ArrayBuffer(0))).toEqual(bytes);
 });
 
-it('leaves a busy target alone as long as it asks, when that is wanted', async () => {
+it('honors Retry-After when retries are enabled', async () => {
   const atMs: number[] = [];
   const port = await serve((_, response) => {
     atMs.push(performance.now());
@@ -270,14 +270,14 @@ it('leaves a busy target alone as long as it asks, when that is wanted', async (
   expect((atMs[1] ?? 0) - (atMs[0] ?? 0)).toBeGreaterThanOrEqual(999);
 });
 
-it('has failed when it never got more than the advice to come later', async () => {
+it('fails a request that only ever receives Retry-After', async () => {
   const port = await serve((_, response) => void response.writeHead(429, { 'retry-after': '3600' }).end());
   const lab = await run({ requests: [{ url: `http://127.0.0.1:${port}/`, retries: 5 }] }, [port], 1, '300ms');
   expect(rateOf(lab.metric('http_req_failed'))).toMatchObject({ pass: 1, total: 1 });
   expect(lab.errors().map(({ cause }) => cause)).toEqual(['status-429']);
 });
 
-it('goes through pages by the links that they give, to the last one', async () => {
+it('follows pagination links to the last page', async () => {
   const seen: string[] = [];
   const port = await serve((request, response) => {
     seen.push(request.url ?? '');
@@ -301,7 +301,7 @@ it('goes through pages by the links that they give, to the last one', async () =
   }
 });
 
-it('tries to log in again, and goes on with a new token when the old one has expired', async () => {
+it('retries a failed login, and continues with a new token after the old one expires', async () => {
   let logins = 0;
   const seen: string[] = [];
   const port = await serve((request, response) => {
@@ -330,7 +330,7 @@ it('tries to log in again, and goes on with a new token when the old one has exp
   expect(counterOf(lab.metric('iterations'))).toBe(3);
 });
 
-/** A forward proxy as people have them: whole URLs for http://, tunnels for the rest, and a login. */
+/** Starts a typical forward proxy: absolute URLs for http://, CONNECT tunnels otherwise, and Basic authentication. */
 async function startProxy(seen: string[]): Promise<number> {
   const login = `Basic ${Buffer.from('pat:secret').toString('base64')}`;
   const proxy = createServer((request, response) => {
@@ -356,7 +356,7 @@ async function startProxy(seen: string[]): Promise<number> {
 }
 
 const openssl = (...args: string[]): void => void execFileSync('openssl', args, { cwd: folder, stdio: 'ignore' });
-/** An authority of the company's own, a server's certificate and a client's. */
+/** Creates a private CA, a server certificate and a client certificate. */
 function certificates(): void {
   const key = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes'];
   openssl('req', '-x509', ...key, '-subj', '/CN=Own CA', '-keyout', 'ca.key', '-out', 'ca.pem', '-days', '2');
@@ -385,7 +385,7 @@ function certificates(): void {
   }
 }
 
-it.skipIf(need.isMissing)(need.title('goes through a proxy, trusts an own authority and shows a certificate'), async () => {
+it.skipIf(need.isMissing)(need.title('uses a proxy, trusts a private CA and presents a client certificate'), async () => {
   certificates();
   const { readFileSync } = await import('node:fs');
   const read = (name: string): Buffer => readFileSync(join(folder, name));
@@ -410,7 +410,7 @@ it.skipIf(need.isMissing)(need.title('goes through a proxy, trusts an own author
   expect(seen).toEqual(['CONNECT 127.0.0.1:PORT true', 'GET http://127.0.0.1:PORT/x?y true']);
   const refused = await run({ tls, proxy: `http://127.0.0.1:${port}`, requests: [{ url }] }, [safe, port]);
   expect(refused.errors().map(({ cause, example }) => `${cause}: ${example.replaceAll(/:\d{4,5}/g, '')}`)).toEqual([
-    'proxy-refused: GET https://127.0.0.1/ at 127.0.0.1: the proxy does not connect to 127.0.0.1: HTTP/1.1 407 Who are you',
+    'proxy-refused: GET https://127.0.0.1/ at 127.0.0.1: the proxy did not connect to 127.0.0.1: HTTP/1.1 407 Who are you',
   ]);
   const stranger = await run({ requests: [{ url }] }, [safe]);
   expect(stranger.errors().map(({ cause }) => cause)).toEqual(['tls']);

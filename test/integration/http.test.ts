@@ -1,5 +1,5 @@
-// The http endpoint type against a real server on loopback, inside a real worker host: a journey with captures, checks,
-// redirects, cookies and bodies, and everything a target may do wrong ends as data.
+// Tests the http endpoint type in a real worker host against a real server on loopback: a journey with captures,
+// checks, redirects, cookies and bodies. Every kind of target misbehavior must be recorded as a metric or an error.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -125,7 +125,7 @@ it.each([
   ['/reset', 'reset', '0'],
   ['/garbage', 'garbage', '0'],
   ['/hang', 'timeout', '0'],
-])('counts a target that does wrong: %s', async (url, cause, status) => {
+])('counts a misbehaving target: %s', async (url, cause, status) => {
   const worker = await run({ repeat: 2, timeout: '200ms', retryPause: '10ms', requests: [{ name: 'bad', url }] });
   expect(counterOf(worker.metric('http_reqs', { name: 'bad', status }))).toBe(2);
   expect(rateOf(worker.metric('http_req_failed'))).toMatchObject({ pass: 2, total: 2 });
@@ -133,19 +133,19 @@ it.each([
   expect(worker.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
 });
 
-it('sees that a login was wanted, also where no redirect is followed', async () => {
+it('records a redirect to a login page even when redirects are not followed', async () => {
   const worker = await run({ repeat: 1, redirects: 0, requests: [{ url: '/members' }, { url: '/moved' }] });
   expect(counterOf(worker.metric('http_reqs_redirected'))).toBe(1);
   expect(counterOf(worker.metric('http_reqs_redirected', { to: `http://127.0.0.1:${port}/login` }))).toBe(1);
 });
 
-it('does not follow a redirect to where the manifest does not allow load', async () => {
+it('does not follow a redirect outside the targets of the manifest', async () => {
   const worker = await run({ repeat: 1, requests: [{ url: '/elsewhere' }] });
   expect(worker.errors().map(({ side, cause }) => `${side} ${cause}`)).toEqual(['target redirect-refused']);
   expect(seen).toHaveLength(1);
 });
 
-it('refuses a target that is not in the manifest before anything is sent', async () => {
+it('rejects a target that is not in the manifest before sending anything', async () => {
   const scenario = JSON.stringify({
     name: 'lab',
     groups: {
@@ -160,9 +160,8 @@ it('refuses a target that is not in the manifest before anything is sent', async
   expect(seen).toHaveLength(0);
 });
 
-it('counts latency from when a request was due, not from when it was sent', async () => {
-  // The second iteration is due 50 ms after the first, which takes 200 ms to time out: it waits for 150 ms before it is
-  // sent.
+it('measures latency from the scheduled time of a request, not from its send time', async () => {
+  // The second iteration is due 50 ms after the first, which takes 200 ms to time out, so it starts 150 ms late.
   const worker = await run({
     repeat: 2,
     every: '50ms',
@@ -175,7 +174,7 @@ it('counts latency from when a request was due, not from when it was sent', asyn
   expect(trendOf(worker.metric('iteration_duration')).max).toBeGreaterThanOrEqual(200);
 });
 
-it('counts of the thinking after a journey what came to pass', async () => {
+it('counts only the think time that actually elapsed after a journey', async () => {
   const left = trendOf((await run({ requests: [{ url: '/a', think: '10s' }] }, { forMs: '300ms' })).metric('iteration_duration'));
   expect([left.count, left.max < 5000]).toEqual([1, true]);
   await lab?.close();
@@ -183,7 +182,7 @@ it('counts of the thinking after a journey what came to pass', async () => {
   expect([count, min < 700, max >= 699]).toEqual([2, true, true]);
 });
 
-it('leaves in time while an answer is outstanding, and says that none came', async () => {
+it('stops on time with a response outstanding, and reports the request as unanswered', async () => {
   const worker = await run({ requests: [{ name: 'stuck', url: '/hang' }] }, { forMs: '300ms' });
   expect(counterOf(worker.metric('http_req_interrupted', { name: 'stuck' }))).toBe(1);
   expect(worker.errors()).toMatchObject([{ side: 'target', cause: 'unanswered', count: 1 }]);
@@ -191,12 +190,12 @@ it('leaves in time while an answer is outstanding, and says that none came', asy
   expect(rateOf(worker.metric('http_req_failed'))).toMatchObject({ pass: 1, total: 1 });
 });
 
-it('tells while it waits that an answer is overdue, and no longer when nobody waits', async () => {
+it('reports an overdue response while waiting, and clears the gauge afterward', async () => {
   const worker = await run({ requests: [{ url: '/hang' }] }, { forMs: '7s' });
   expect(worker.metric('http_reqs_overdue')).toMatchObject({ kind: 'gauge', max: 1, last: 0 });
 });
 
-it.each(['shared', 'per-endpoint'])('makes as many connections as said: %s', async (connections) => {
+it.each(['shared', 'per-endpoint'])('opens the configured number of connections: %s', async (connections) => {
   const worker = await run({ repeat: 1, connections, connectionsMax: 2, requests: [{ url: '/a', repeat: 3 }] }, { endpoints: 8 });
   expect(counterOf(worker.metric('http_reqs'))).toBe(24);
   const made = trendOf(worker.metric('http_req_connecting')).count;
@@ -204,7 +203,7 @@ it.each(['shared', 'per-endpoint'])('makes as many connections as said: %s', asy
   else expect(made).toBe(8);
 });
 
-it("reports a name without a value as the generator's own fault, without spinning", async () => {
+it('reports an undefined variable as a generator error without busy-looping', async () => {
   const worker = await run({
     repeat: 3,
     retryPause: '5ms',

@@ -1,5 +1,5 @@
-// HTTP/2 against Node's own server, which is nghttp2: what it receives is what was meant, one connection carries many,
-// and a server that speaks only HTTP/1.1 gets that.
+// Tests HTTP/2 against Node's server (nghttp2): requests arrive intact, one connection multiplexes many requests, and
+// the client falls back to HTTP/1.1 when the server requires it.
 
 import { createServer as createPlainServer, createSecureServer, type Http2Server, type ServerHttp2Session } from 'node:http2';
 import { createServer as createTlsServer } from 'node:https';
@@ -35,7 +35,7 @@ async function run(behavior: object, port: number, endpoints = 1): Promise<Worke
   return lab;
 }
 
-it('says what was written, and hears what was answered', async () => {
+it('sends the configured requests and receives the responses', async () => {
   const seen: string[] = [];
   const long = 'x'.repeat(300_000);
   const server = createSecureServer(pair, (request, response) => {
@@ -100,7 +100,7 @@ it.each([
   expect([counterOf(lab.metric('http_reqs')), trendOf(lab.metric('http_req_connecting')).count]).toEqual([100, count]);
 });
 
-it('waits its turn where the server takes few at once', async () => {
+it('queues requests when the server limits concurrent streams', async () => {
   let most = 0;
   let now = 0;
   const server = createSecureServer({ ...pair, settings: { maxConcurrentStreams: 3 } }, (_, response) => {
@@ -115,7 +115,7 @@ it('waits its turn where the server takes few at once', async () => {
   expect([lab.errors(), counterOf(lab.metric('http_reqs')), most]).toEqual([[], 30, 6]);
 });
 
-it.each(['per-endpoint', 'shared'])('speaks HTTP/1.1 with who does not know it: %s', async (connections) => {
+it.each(['per-endpoint', 'shared'])('falls back to HTTP/1.1 when the server does not support HTTP/2: %s', async (connections) => {
   const versions: string[] = [];
   const server = createTlsServer(pair, (request, response) => {
     versions.push(request.httpVersion);
@@ -126,13 +126,13 @@ it.each(['per-endpoint', 'shared'])('speaks HTTP/1.1 with who does not know it: 
   expect([lab.errors(), versions, trendOf(lab.metric('http_req_connecting')).count]).toEqual([[], ['1.1', '1.1', '1.1'], 1]);
 });
 
-it('without TLS it is spoken by prior knowledge', async () => {
+it('uses cleartext HTTP/2 with prior knowledge', async () => {
   const port = await listen(createPlainServer((_, response) => void response.end('ok')));
   const lab = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/`, repeat: 3 }] }, port);
   expect([lab.errors(), counterOf(lab.metric('http_reqs'))]).toEqual([[], 3]);
 });
 
-it('goes on elsewhere when the server says goodbye, and tells a cancelled request', async () => {
+it('opens a new connection after GOAWAY, and reports a canceled request', async () => {
   const server = createSecureServer(pair, (request, response) => {
     const { session } = request.stream;
     if (request.url === '/cancelled') return request.stream.close(8);
@@ -145,12 +145,12 @@ it('goes on elsewhere when the server says goodbye, and tells a cancelled reques
     port,
   );
   expect(lab.errors().map(({ cause, example }) => [cause, example.replace(/:\d+/g, '')])).toEqual([
-    ['reset', 'GET https://127.0.0.1/cancelled at 127.0.0.1: the target cancelled the request (cancel)'],
+    ['reset', 'GET https://127.0.0.1/cancelled at 127.0.0.1: the target canceled the request (cancel)'],
   ]);
   expect(trendOf(lab.metric('http_req_connecting')).count).toBe(4);
 });
 
-it('asks over HTTP/1.1 where the server wants that', async () => {
+it('retries over HTTP/1.1 after HTTP_1_1_REQUIRED', async () => {
   const versions: string[] = [];
   const server = createSecureServer({ ...pair, allowHTTP1: true }, (request, response) => {
     versions.push(request.httpVersion);
@@ -164,13 +164,13 @@ it('asks over HTTP/1.1 where the server wants that', async () => {
   expect(versions).toEqual(['2.0', '2.0', '1.1', '1.1']);
 });
 
-/** A server that says these frames, in hexadecimal, to the requests of each connection; answers how many it has heard. */
+/** Starts a server that responds to the requests on each connection with the given hex-encoded frames, and counts the requests. */
 async function script(answers: readonly string[]): Promise<{ readonly port: number; readonly asked: () => number }> {
   let asked = 0;
   const server = createSocketServer((socket) => {
     let turn = 0;
     socket.on('data', (bytes) => {
-      // Settings are acknowledged with nine bytes.
+      // A SETTINGS acknowledgment is nine bytes long.
       if (bytes.length <= 9) return;
       asked++;
       socket.write(Buffer.from(answers[turn++] ?? '', 'hex'));
@@ -185,7 +185,7 @@ async function script(answers: readonly string[]): Promise<{ readonly port: numb
 const settings = '000000040000000000';
 const answered = '00000101050000000188';
 
-it('leaves a connection whose server says goodbye and waits', async () => {
+it('abandons a connection that the server keeps open after GOAWAY', async () => {
   const goodbye = '0000080700000000000000000100000000';
   const { port, asked } = await script([settings + answered + goodbye]);
   const request = { url: `http://127.0.0.1:${port}/`, repeat: 3, think: '20ms', timeout: '1s' };
@@ -193,7 +193,7 @@ it('leaves a connection whose server says goodbye and waits', async () => {
   expect([lab.errors(), counterOf(lab.metric('http_reqs')), asked()]).toEqual([[], 3, 3]);
 });
 
-it('does not ask again where the server went without a goodbye', async () => {
+it('does not resend a request when the server closes without GOAWAY', async () => {
   const asked: string[] = [];
   let latest: Socket | null = null;
   const server = createPlainServer((request, response) => {
@@ -210,14 +210,14 @@ it('does not ask again where the server went without a goodbye', async () => {
   expect([lab.errors().map(({ cause }) => cause), asked.length]).toEqual([['reset'], 2]);
 });
 
-it('does not ask again where it was answered nonsense', async () => {
+it('does not resend a request after a malformed response', async () => {
   const dataWithoutHead = '00000100000000000378';
   const { port, asked } = await script([settings + answered, dataWithoutHead]);
   const lab = await run({ http2: 'prior-knowledge', requests: [{ url: `http://127.0.0.1:${port}/`, repeat: 2, think: '20ms' }] }, port);
   expect([lab.errors().map(({ cause }) => cause), asked()]).toEqual([['garbage'], 2]);
 });
 
-it('says so when it is spoken to a server of HTTP/1', async () => {
+it('reports a server that only speaks HTTP/1', async () => {
   const { createServer } = await import('node:http');
   const server = createServer((_, response) => void response.end('ok'));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

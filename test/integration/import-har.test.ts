@@ -1,5 +1,5 @@
-// A visit that Chromium itself recorded, of a small shop that this test serves: the scenario made of the recording is
-// played against the same shop, which answers with other tokens and ids by then, and sees the same journey.
+// Records a visit to a small test shop with Chromium, imports the HAR file, and replays the scenario against the same
+// shop. The shop issues different tokens and IDs on replay, and must see the same journey.
 
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -31,7 +31,7 @@ const HOME = `<link rel="icon" href="data:,"><img src="/logo.png"><script>
   })();
 </script>`;
 
-/** Everything that it hands out is new for each visitor, and wrong values are refused. */
+/** The shop issues new tokens and IDs to each visitor and rejects wrong values. */
 function shop(seen: string[]): (request: IncomingMessage, response: ServerResponse) => void {
   let visitors = 0;
   const isOwn = (text: string | undefined, kind: string): boolean => text?.includes(`${kind}-${visitors}-x`) === true;
@@ -64,7 +64,7 @@ function shop(seen: string[]): (request: IncomingMessage, response: ServerRespon
   };
 }
 
-it.skipIf(need.isMissing)(need.title('a journey that Chromium recorded is the same when it is played'), async () => {
+it.skipIf(need.isMissing)(need.title('replays a journey that Chromium recorded'), async () => {
   const seen: string[] = [];
   const server = createServer(shop(seen));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -91,9 +91,9 @@ it.skipIf(need.isMissing)(need.title('a journey that Chromium recorded is the sa
   if (!made.ok) throw new Error(JSON.stringify(made.problems));
   expect(made.value.notes).toEqual([
     expect.stringMatching(/^password is a variable/),
-    'left out: 2 files of the page (pictures, styles, scripts); --keep static has them',
+    'not imported: 2 static files (images, styles, scripts); use --keep static to include them',
   ]);
-  // Once through, by one person.
+  // One iteration by one endpoint.
   const scenario = made.value.text
     .replace(/endpoints: \d+/, 'endpoints: 1')
     .replace('over: 6s', 'over: 1ms')

@@ -1,6 +1,6 @@
-// kill -9 of each kind of process: an ordinary node, a worker, the coordinator under `reelect` (artifacts-run.test.ts has
-// `terminate`), `run` itself; and a seed that is told to go. What must follow is in the log of the survivors, in the
-// verdict and in the process table.
+// Sends SIGKILL to each kind of process: an ordinary node, a worker, the coordinator under `reelect`, and `run` itself.
+// Also stops a seed with SIGTERM and SIGINT. The tests check the survivors' logs, the verdict and the process table.
+// artifacts-run.test.ts covers `terminate`.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,28 +18,28 @@ beforeAll(async () => {
 }, PATIENCE_MS);
 afterEach(async () => {
   for (const line of kit.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
-  await until('nothing runs any more', () => kit.processes().length === 0);
+  await until('all processes have exited', () => kit.processes().length === 0);
 });
 afterAll(() => kit.close());
 
-/** Starts `run`, waits until the load is on, and answers the run folder. */
+/** Starts `run`, waits until the load is running, and returns the run folder. */
 async function running(ran: () => Ran): Promise<{ ran: Ran; folder: string }> {
   const started = ran();
-  await until('there is a run folder', () => started.err().includes('forming'), PATIENCE_MS);
+  await until('the run folder exists', () => started.err().includes('forming'), PATIENCE_MS);
   const folder = kit.runFolder();
-  // As the coordinator sees it: what a node measured before it is killed has arrived.
-  await kit.untilStatus(seedFolder(folder), 'the load is on', ({ board }) => board.endpointsActive === 12, true);
+  // Use the coordinator's view, so that a node's measurements have arrived before it is killed.
+  await kit.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === 12, true);
   return { ran: started, folder };
 }
 
-/** A node of the run that carries load and does not coordinate. */
+/** Returns the folder of a load node that is not the coordinator. */
 async function ordinaryNode(folder: string): Promise<string> {
   const status = await kit.status(seedFolder(folder));
   const found = status?.nodes.find(({ load, node, state }) => load && state === 'live' && node !== status.coordinator);
   return join(folder, 'nodes', found?.name ?? '');
 }
 
-/** A seed and two nodes as separate processes, under load; the folder of the coordinator and of the others. */
+/** Starts a seed and two nodes as separate processes and waits for load. Returns the processes and the nodes' folders. */
 async function separate(
   policy: 'terminate' | 'reelect',
   name = policy as string,
@@ -63,7 +63,7 @@ async function separate(
       `name=n${index}`,
     ),
   );
-  await kit.untilStatus(folders[0]!, 'the load is on', ({ phase, sinceT0Ms }) => phase === 'running' && (sinceT0Ms ?? 0) > 1500);
+  await kit.untilStatus(folders[0]!, 'the load is running', ({ phase, sinceT0Ms }) => phase === 'running' && (sinceT0Ms ?? 0) > 1500);
   return { seed, joined, folders };
 }
 
@@ -74,7 +74,7 @@ describe('kill -9', () => {
     const { ran, folder } = await running(() => kit.start('run', scenario, '--nodes', '3', '--json'));
     const victim = await ordinaryNode(folder);
     process.kill(kit.pidOf(victim), 'SIGKILL');
-    const after = await kit.untilStatus(seedFolder(folder), 'the node is counted out', ({ nodes }) =>
+    const after = await kit.untilStatus(seedFolder(folder), 'the node is declared lost', ({ nodes }) =>
       nodes.some(({ state }) => state === 'lost'),
     );
     expect(after.nodes.filter(({ state }) => state === 'lost')).toHaveLength(1);
@@ -83,14 +83,14 @@ describe('kill -9', () => {
     expectPassed(await ran.ended, ran.out(), ran.err());
     const summary = JSON.parse(ran.out()) as Summary;
     expect(summary.nodes.filter(({ state }) => state === 'lost')).toHaveLength(1);
-    // What is missing ends where the node was counted out (swarm time, not this machine's), not with the run.
+    // The gap ends when the node was declared lost (in swarm time, not local time), not at the end of the run.
     expect(summary.integrity.gaps).toHaveLength(1);
     expect(summary.integrity.gaps[0]?.seconds ?? 99).toBeLessThan(10);
     expect(summary.load.total.started).toBeGreaterThan(summary.load.total.livesDue);
     expect(kit.processes()).toEqual([]);
   });
 
-  it('of a worker brings another, and counts its endpoints against the generator', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('of a worker starts a replacement, and counts its endpoints as generator errors', { timeout: PATIENCE_MS * 2 }, async () => {
     const { ran, folder } = await running(() =>
       kit.start('run', kit.scenario('worker', { holdS: 8 }), '--nodes', '1', '--workers', '1', '--json'),
     );
@@ -99,7 +99,7 @@ describe('kill -9', () => {
     process.kill(worker ?? -1, 'SIGKILL');
     await kit.untilStatus(
       nodeFolder(folder, 1),
-      'another worker is there',
+      'a replacement worker is running',
       ({ workerPids }) => workerPids.length === 1 && workerPids[0] !== worker,
     );
     await ran.ended;
@@ -110,14 +110,14 @@ describe('kill -9', () => {
     expect(kit.processes()).toEqual([]);
   });
 
-  it('of `run` itself ends every node and worker', { timeout: PATIENCE_MS }, async () => {
+  it('of `run` itself terminates every node and worker', { timeout: PATIENCE_MS }, async () => {
     const { ran } = await running(() => kit.start('run', kit.scenario('orphans', { holdS: 60 }), '--nodes', '2'));
     expect(kit.processes().length).toBeGreaterThan(4);
     process.kill(ran.pid, 'SIGKILL');
     await until('all processes are gone', () => kit.processes().length === 0, 30_000);
   });
 
-  /** Kills whoever coordinates; answers the survivors. */
+  /** Kills the current coordinator and returns the survivors. */
   async function killCoordinator({ seed, joined, folders }: Awaited<ReturnType<typeof separate>>): Promise<{ ran: Ran; folder: string }[]> {
     const status = await kit.status(folders[0]!);
     const coordinator = status?.nodes.find(({ node }) => node === status.coordinator)?.name;
@@ -126,7 +126,7 @@ describe('kill -9', () => {
     return joined.map((ran, at) => ({ ran, folder: folders[at]! })).filter((_, at) => at !== index);
   }
 
-  it('a seed that stalled until the others elected costs neither the run nor its report', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('the run and its report survive a seed that stalls until another node is elected', { timeout: PATIENCE_MS * 2 }, async () => {
     const { seed, joined, folders } = await separate('terminate', 'stood-still');
     const first = folders[0] as string;
     const isElsewhere = ({ coordinator, nodes }: StatusView): boolean => nodes.some(({ node, load }) => node === coordinator && load);
@@ -155,7 +155,7 @@ describe('kill -9', () => {
     const alive = survivors[0]!.folder;
     const after = await kit.untilStatus(
       alive,
-      'there is another coordinator',
+      'a new coordinator is elected',
       ({ coordinator }) => coordinator !== null && coordinator !== before?.coordinator,
     );
     expect(after.term).toBeGreaterThan(before?.term ?? 0);
@@ -167,10 +167,10 @@ describe('kill -9', () => {
     for (const { ran } of survivors) expectEnd(await ran.ended, summary, ran.err());
   });
 
-  it('of a majority of the voters leaves what was delivered in the report of the last one', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('of a majority of the voters leaves the delivered windows in the report of the last voter', { timeout: PATIENCE_MS * 2 }, async () => {
     const { seed, joined, folders } = await separate('terminate', 'majority');
     const [survivor, victim] = joined as [Ran, Ran];
-    // The survivor's own view, which it has from the coordinator's batches.
+    // The survivor's own view, built from the coordinator's batches.
     await kit.untilStatus(folders[0]!, 'the survivor has the windows of both nodes', ({ board }) => board.endpointsActive === 12);
     for (const { pid } of [seed, victim]) process.kill(pid, 'SIGKILL');
     expect(await survivor.ended).toBe(112);
@@ -180,16 +180,16 @@ describe('kill -9', () => {
   });
 });
 
-describe('a seed that is told to go', () => {
+describe('stopping a seed', () => {
   it.skipIf(long.isMissing)(
-    long.title('by SIGTERM leaves the run to the others, also under `terminate`'),
+    long.title('with SIGTERM hands the run over to the other nodes, even under `terminate`'),
     { timeout: PATIENCE_MS * 2 },
     async () => {
       const { seed, joined, folders } = await separate('terminate', 'handed-over');
       const first = folders[0] as string;
       process.kill(seed.pid, 'SIGTERM');
       expect(await seed.ended).toBe(105);
-      expect(seed.err()).toContain('the run goes on without this node');
+      expect(seed.err()).toContain('the run continues without this node');
       await kit.untilStatus(
         first,
         'a load node coordinates the run',
@@ -201,7 +201,7 @@ describe('a seed that is told to go', () => {
     },
   );
 
-  it('by Ctrl-C drains the run and prints its summary', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('with Ctrl-C drains the run and prints its summary', { timeout: PATIENCE_MS * 2 }, async () => {
     const { seed, joined } = await separate('reelect', 'drained');
     process.kill(seed.pid, 'SIGINT');
     for (const ran of [seed, ...joined]) expect(await ran.ended).toBe(105);

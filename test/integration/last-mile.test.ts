@@ -1,4 +1,4 @@
-// Impairments and cuts from the scenario to the wire: a real worker against the embedded target.
+// Tests impairments and connection cuts from the scenario down to the wire, with a real worker against the embedded target.
 
 import { expect, it, onTestFinished } from 'vitest';
 import { impairmentOf } from '../../node/plan/impairment.ts';
@@ -27,7 +27,7 @@ async function start(groupsAt: (target: Target) => Record<string, object>) {
   lab.grant(120_000);
   for (const shard of lab.shards) lab.load(shard);
   const names = Object.keys(groups);
-  await until('all are in', () => trendOf(lab.metric('ep_join_duration')).count === 2 * names.length);
+  await until('all endpoints have joined', () => trendOf(lab.metric('ep_join_duration')).count === 2 * names.length);
   const trouble = (what: Trouble['what']): void =>
     lab.host.handle({
       type: 'trouble',
@@ -36,7 +36,7 @@ async function start(groupsAt: (target: Target) => Record<string, object>) {
   return { lab, target, trouble };
 }
 
-it('delays callers by their group, under a tag, and a fault reaches calls that are up', async () => {
+it('applies a group delay under its tag, and applies a fault to established calls', async () => {
   const impairment = { name: 'far', delay: '100ms' };
   const { lab, trouble } = await start((target) => ({
     phones: { type: 'sip', behavior: phone(target), impairment },
@@ -45,11 +45,11 @@ it('delays callers by their group, under a tag, and a fault reaches calls that a
   for (const group of ['phones', 'watchers'])
     expect(trendOf(lab.metric('ep_join_duration', { group, network: 'far' })).min).toBeGreaterThan(199);
   trouble(impairmentOf({ down: { duplicate: 1 } }));
-  await until('packets come twice', () => counterOf(lab.metric('sip_rtp_duplicates', { network: 'far' })) > 0);
+  await until('packets are duplicated', () => counterOf(lab.metric('sip_rtp_duplicates', { network: 'far' })) > 0);
   expect(lab.errors().filter(({ side }) => side === 'generator')).toEqual([]);
 });
 
-it('cuts the connections of every type that has some, and all come back', async () => {
+it('cuts the connections of every connection-oriented type, and all reconnect', async () => {
   const { lab, trouble } = await start((target) => {
     const socket = { url: `${target.wsUrl}/`, reconnect: again };
     return {
@@ -64,8 +64,8 @@ it('cuts the connections of every type that has some, and all come back', async 
   trouble('cut');
   const countOf = (metric: string, group: string): number => trendOf(lab.metric(metric, { group })).count;
   for (const group of ['udp', 'tcp', 'webrtc', 'websocket'])
-    await until(`${group} is back`, () => countOf(SESSION_ROW.reconnect, group) >= 2);
-  await until('phones have registered anew', () => countOf('sip_register_duration', 'tcp') >= 4);
+    await until(`${group} has reconnected`, () => countOf(SESSION_ROW.reconnect, group) >= 2);
+  await until('phones have registered again', () => countOf('sip_register_duration', 'tcp') >= 4);
   await until('requests have new connections', () => countOf('http_req_connecting', 'http') >= 4);
   expect(lab.errors().map(({ group, cause }) => `${group} ${cause}`)).toEqual(
     expect.arrayContaining(['udp ended-cut', 'tcp ended-cut', 'webrtc cut', 'websocket cut', 'viewer cut']),
@@ -73,7 +73,7 @@ it('cuts the connections of every type that has some, and all come back', async 
   expect(lab.errors().filter(({ side }) => side === 'generator')).toEqual([]);
 });
 
-it('refuses to impair a type whose packets are not ours', async () => {
+it('rejects an impairment for a type that does not support it', async () => {
   const started = start(({ wsUrl }) => ({ chat: { type: 'websocket', behavior: { url: wsUrl }, impairment: 'bad-wifi' } }));
-  await expect(started).rejects.toThrow('can be impaired, and this group is websocket');
+  await expect(started).rejects.toThrow('support impairment, but this group is websocket');
 });

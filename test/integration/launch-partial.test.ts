@@ -1,5 +1,6 @@
-// Tests against each provider's mock that a launch with --min-nodes starts without instances that stay pending, fail to boot or
-// are never delivered, and leaves none behind; and that the orders of one launch are checked against the quotas together.
+// Tests against each provider's mock that a launch with --min-nodes starts without instances that stay pending, fail to
+// boot or are never created, and leaks none of them. Also tests that the requests of one launch are checked against the
+// quotas in total.
 
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -27,15 +28,18 @@ interface Mock {
   nowMs(): number;
   advance(ms: number): void;
   running(): number;
-  /** The first instance that is created never leaves its pending state. */
+  /** Keeps the first instance pending forever. */
   stickOne(): void;
   allow(instances: number): void;
-  /** As after a boot that failed. */
+  /** Powers an instance off, as after a failed boot. */
   powerOff(id: string): void;
   leftovers(): readonly string[];
 }
 
-/** While `isHeld`, a wait that can be cancelled ends only by that, so an order stays open however fast the mock's time runs. */
+/**
+ * While `isHeld` is true, a cancelable sleep ends only when it is canceled. This keeps a launch request open regardless
+ * of how fast the mock's time runs.
+ */
 const holding = (components: CloudComponents, isHeld: () => boolean): CloudComponents => ({
   ...components,
   async sleep(ms, signal) {
@@ -132,7 +136,7 @@ async function openstack(): Promise<Mock> {
 
 const launching = { signal: never, isLeft: new Promise<null>(() => {}), isOver() {} };
 
-/** A hundred times as fast as real time. */
+/** Builds fleet components whose clock runs 100 times faster than real time. */
 function fleetOn({ cloud, nowMs, advance }: Mock) {
   const records = new Map<string, FleetRecord>();
   const fleet: FleetComponents = {
@@ -150,7 +154,7 @@ interface Run {
   readonly givenUp: readonly NodeExit[];
 }
 
-/** Launches three instances with --min-nodes 2. A running instance counts as a node, and `during` stands for the run. */
+/** Launches three instances with --min-nodes 2. A running instance counts as a node, and `during` takes the place of the run. */
 async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promise<void> {
   const { fleet, records } = fleetOn(mock);
   const swarm = { phase: 'forming' };
@@ -182,8 +186,8 @@ async function launchOn(mock: Mock, during: (run: Run) => Promise<void>): Promis
   expect([mock.leftovers(), [...records.keys()]]).toEqual([[], []]);
 }
 
-describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))('--min-nodes at $name', ({ open }) => {
-  it('starts while an instance stays pending, and notes only then that the run outlives its launcher', async () => {
+describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))('--min-nodes on $name', ({ open }) => {
+  it('starts while an instance is pending, and only then records that the run outlives its launcher', async () => {
     const mock = await open();
     mock.stickOne();
     await launchOn(mock, async ({ swarm, records }) => {
@@ -191,15 +195,15 @@ describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))(
       expect(records.get('run1')?.outlivesLauncher).toBeUndefined();
       await until('two instances run', () => mock.running() === 2);
       swarm.phase = 'running';
-      await until('the note', () => records.get('run1')?.outlivesLauncher === true);
+      await until('the record is updated', () => records.get('run1')?.outlivesLauncher === true);
     });
   });
 
-  it('starts with an order that is filled in part, and gives up when one more instance fails to boot', async () => {
+  it('starts with a partially fulfilled request, and gives up when another instance fails to boot', async () => {
     const mock = await open();
     mock.allow(2);
     await launchOn(mock, async ({ records, givenUp }) => {
-      await until('the answer', () => records.get('run1')?.launched !== undefined);
+      await until('the launch is recorded', () => records.get('run1')?.launched !== undefined);
       const ids = records.get('run1')?.launched?.machines.map(({ id }) => id) ?? [];
       expect([ids.length, givenUp]).toEqual([2, []]);
       mock.powerOff(ids[0] ?? '');
@@ -209,7 +213,7 @@ describe.each([aws, gce, openstack].map((open) => ({ name: open.name, open })))(
   });
 });
 
-it('a committee goes on without a member whose order stays open, and records it', async () => {
+it('a committee continues without a member whose launch request stays open, and records its instance', async () => {
   const mock = await openstack();
   const launch: Cloud['launch'] = async (order, signal) => {
     const outcome = await mock.cloud.launch(order, signal);
@@ -222,23 +226,25 @@ it('a committee goes on without a member whose order stays open, and records it'
   expect(records.get('run1')?.launched?.machines).toHaveLength(3);
 });
 
-describe('the orders of one launch', () => {
+describe('the requests of one launch', () => {
   const refusalsOf = async (cloud: Cloud, ...orders: LaunchOrder[]): Promise<string[]> => {
     const parts = orders.map((order) => ({ cloud: 'mock', order }));
     return (await validateParts(() => cloud, parts)).map(({ message }) => message);
   };
 
-  it('share the elastic addresses of an AWS region', async () => {
+  it('share the Elastic IP quota of an AWS region', async () => {
     const { cloud, order } = await aws();
     const reserved = { ...order, address: 'reserved' } as const;
     expect(await refusalsOf(cloud, reserved, { ...reserved, count: 2 })).toEqual([]);
-    expect(await refusalsOf(cloud, reserved, reserved)).toEqual([expect.stringContaining('6 elastic addresses for this launch together')]);
+    expect(await refusalsOf(cloud, reserved, reserved)).toEqual([
+      expect.stringContaining('6 Elastic IP addresses are needed for the whole launch'),
+    ]);
   });
 
   it('share the quotas of an OpenStack project', async () => {
     const { cloud, order } = await openstack();
     expect(await refusalsOf(cloud, { ...order, count: 17 }, order)).toEqual([]);
-    expect(await refusalsOf(cloud, { ...order, count: 18 }, order)).toEqual([expect.stringContaining('21 instances more are ordered')]);
+    expect(await refusalsOf(cloud, { ...order, count: 18 }, order)).toEqual([expect.stringContaining('21 more instances are needed')]);
   });
 
   it('need distinct ssh hosts', async () => {
@@ -254,6 +260,8 @@ describe('the orders of one launch', () => {
     const cloud = createSshCloud(new Map([['lab', hosts]]), async () => ({ lines: [], refusal: null }));
     const order = (type: string, count: number) => gceOrder({ region: 'lab', machineTypes: [type], count, userData: '' });
     expect(await refusalsOf(cloud, order('host', 2), order('c8', 1))).toEqual([]);
-    expect(await refusalsOf(cloud, order('host', 3), order('c8', 1))).toEqual(['this launch needs 4 hosts of lab together, and 3 fit']);
+    expect(await refusalsOf(cloud, order('host', 3), order('c8', 1))).toEqual([
+      'this launch needs 4 hosts of lab in total, but only 3 match',
+    ]);
   });
 });

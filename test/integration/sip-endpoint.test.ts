@@ -1,6 +1,6 @@
-// The sip endpoint type inside a real worker host against the embedded target's meeting server, which shares no code
-// with our user agent: calls with audio and video, what people do in calls, challenges, PINs, and a target that
-// refuses, stays silent, hangs up or loses packets. What the target does ends as data with its cause.
+// Tests the sip endpoint type in a real worker host against the embedded target's meeting server, which shares no code
+// with our user agent. Covers audio and video calls, in-call actions, digest challenges and PINs. A target that rejects
+// calls, stays silent, hangs up or loses packets must be reported with the right cause.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import type { TargetOptions } from '../../tools/target/options.ts';
@@ -21,7 +21,7 @@ interface Call {
   readonly transport?: string;
 }
 
-/** Six callers in two meetings, unless said otherwise, until all have left. */
+/** Runs callers (by default six, in two meetings) until all have left. */
 async function call({
   settings = {},
   behavior = {},
@@ -65,8 +65,8 @@ async function call({
 }
 
 describe('calls into meetings', () => {
-  it('carry audio and video both ways, measured, and end politely', async () => {
-    // Long enough for a reading of quality, also when a busy machine takes seconds to set the calls up.
+  it('carry and measure audio and video in both directions, and end gracefully', async () => {
+    // Long enough for a quality sample, even if a busy machine takes seconds to set up the calls.
     const load = { endpoints: 6, shape: [{ step: 6, for: '4s' }] };
     const { lab, target } = await call({ load, behavior: { media: { video: 'video-150k' } } });
     expect(lab.counts()).toEqual({ started: 6, finished: 6, failed: 0 });
@@ -79,7 +79,7 @@ describe('calls into meetings', () => {
     expect(target.stats().sip.calls).toMatchObject({ active: 0, total: 6, answered: 6, ended: { caller: 6 } });
   });
 
-  it.each(['tcp', 'udp'])('talk, mute, hold, press keys, ask and come back over %s', async (transport) => {
+  it.each(['tcp', 'udp'])('talk, mute, hold, send DTMF and OPTIONS, and rejoin over %s', async (transport) => {
     const steps = [{ talk: '100ms' }, { mute: '50ms' }, { hold: '50ms' }, { dtmf: '1#' }, { options: true }, { rejoin: '20ms' }];
     const { lab, target } = await call({ transport, behavior: { do: steps, repeat: true } });
     expect(causesOf(lab)).toEqual([]);
@@ -91,7 +91,7 @@ describe('calls into meetings', () => {
     expect(calls.active).toBe(0);
   });
 
-  it.each(['md5', 'sha-256'] as const)('answer challenges with %s, registered first and unregistered last', async (sipAuth) => {
+  it.each(['md5', 'sha-256'] as const)('authenticate with %s, register first and unregister last', async (sipAuth) => {
     const { lab, target } = await call({
       settings: { sipAuth },
       behavior: { auth: { user: '${endpoint.id}', password: 'secret' }, register: { expires: '2m' } },
@@ -102,7 +102,7 @@ describe('calls into meetings', () => {
     expect(target.stats().sip.wrongCredentials).toBe(0);
   });
 
-  it('key in the PIN that the meeting asks for', async () => {
+  it('enter the PIN that the meeting requires', async () => {
     const { lab, target } = await call({
       settings: { sipPin: 'required' },
       behavior: { pin: { digits: '${meeting.passcode}#', after: '50ms' } },
@@ -113,7 +113,7 @@ describe('calls into meetings', () => {
     expect(trendOf(lab.metric('sip_rtp_first_packet')).count).toBe(2);
   });
 
-  it('have a port pair each where the scenario says so', async () => {
+  it('use a dedicated port pair each when configured', async () => {
     const { lab } = await call({ behavior: { localPort: 'own', media: { ports: 'own', rtcpMux: false } } });
     expect(causesOf(lab)).toEqual([]);
     expect(lab.counts().finished).toBe(6);
@@ -121,24 +121,24 @@ describe('calls into meetings', () => {
   });
 });
 
-describe('what the target does is data', () => {
+describe('target failures', () => {
   const short = { endpoints: 3, shape: [{ step: 3, for: '1200ms' }] };
 
-  it('a 503 is told as such, and Retry-After is waited for', async () => {
+  it('reports a 503 and honors Retry-After', async () => {
     const { lab } = await call({
       settings: { sipRejectRate: 1 },
       load: short,
       behavior: { redial: { attempts: 5, wait: '1ms', factor: 1 } },
     });
     expect(causesOf(lab)).toEqual(['target status-503']);
-    // The target asks for a second: six attempts at once, as `redial` has them, would make 18.
+    // The target requests a one-second wait. With only the `redial` delays, six attempts per endpoint would total 18.
     const { pass, total } = rateOf(lab.metric('sip_call_failed'));
     expect(pass).toBe(total);
     expect(total).toBeGreaterThanOrEqual(3);
     expect(total).toBeLessThanOrEqual(6);
   });
 
-  it('silence is a timeout of 64 T1', async () => {
+  it('reports no response as a timeout after 64*T1', async () => {
     const { lab } = await call({
       settings: { sipSilentRate: 1 },
       load: { endpoints: 3, shape: [{ step: 3, for: '3s' }] },
@@ -148,7 +148,7 @@ describe('what the target does is data', () => {
     expect(counterOf(lab.metric('sip_retransmissions'))).toBeGreaterThan(3);
   });
 
-  it('a challenge that never ends is given up', async () => {
+  it('gives up on an endless challenge loop', async () => {
     const { lab, target } = await call({
       settings: { sipAuth: 'md5', sipAuthLoop: 'on' },
       load: short,
@@ -158,12 +158,12 @@ describe('what the target does is data', () => {
     expect(target.stats().sip.requests.INVITE).toBeLessThanOrEqual(9);
   });
 
-  it('a call that is dropped is told, whoever else goes on', async () => {
+  it('reports a dropped call', async () => {
     const { lab } = await call({ settings: { sipDropAfterMs: 200 }, load: short });
     expect(causesOf(lab)).toEqual(['target dropped']);
   });
 
-  it('a bridge that answers and sends nothing is found out', async () => {
+  it('detects a bridge that answers but sends no media', async () => {
     const { lab } = await call({
       settings: { sipMedia: 'none' },
       load: short,
@@ -172,7 +172,7 @@ describe('what the target does is data', () => {
     expect(causesOf(lab)).toEqual(['target media-silent']);
   });
 
-  it('packets lost on the way are counted, and cost opinion', async () => {
+  it('counts lost packets and lowers the MOS', async () => {
     const { lab } = await call({ settings: { rtpLossRate: 0.1, seed: 7 }, load: { endpoints: 6, shape: [{ step: 6, for: '2500ms' }] } });
     const { pass, total } = rateOf(lab.metric('sip_rtp_lost'));
     expect(pass / total).toBeGreaterThan(0.05);
@@ -181,7 +181,7 @@ describe('what the target does is data', () => {
     expect(mos.sum / mos.count).toBeLessThan(3.8);
   });
 
-  it('a bridge that wants media elsewhere gets none', async () => {
+  it('sends no media to an address outside the targets', async () => {
     const target = await startTarget({ sipAnswerDelayMs: 5 });
     cleanups.push(() => target.stop());
     const behavior = { server: `sip:127.0.0.1:${target.sipPort}`, call: 'sip:100000000@127.0.0.1' };

@@ -1,5 +1,5 @@
-// The sip endpoint type against programs that others wrote: SIPp as the called and as the caller, Kamailio as registrar
-// and proxy between our own endpoints, tshark as the judge of every packet, and a network that loses, repeats and swaps
+// Tests the sip endpoint type against third-party software: SIPp as caller and callee, Kamailio as registrar and proxy
+// between our endpoints, and tshark as packet validator. Also uses a network that drops, duplicates and reorders
 // datagrams.
 
 import { readFileSync } from 'node:fs';
@@ -38,7 +38,7 @@ const callers = (port: number, behavior: object = {}, load: object = forMs(10, 1
 
 const sipp = needs('sipp');
 describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
-  it('is called by ten, echoes their audio, and saw no fault', async () => {
+  it('accepts ten calls, echoes their audio and reports no error', async () => {
     const uas = await startSippUas();
     cleanups.push(uas.stop);
     const lab = await labOf(callers(uas.port, { joinedWhen: 'media' }));
@@ -50,7 +50,7 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
     expect(uas.output()).not.toMatch(/Unexpected|Dead call/i);
   });
 
-  it('rings after it has answered, and asks for a change within the call', async () => {
+  it('sends a ringing response after answering, and modifies the session in the call', async () => {
     const uas = await startSippUas(xml('uas-late-ringing.xml'), { calls: 3 });
     cleanups.push(uas.stop);
     const lab = await labOf(callers(uas.port, {}, forMs(3, 1200)));
@@ -60,7 +60,7 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
     expect([code, code === 0 ? '' : uas.output()]).toEqual([0, '']);
   });
 
-  it('is heard before it answers', async () => {
+  it('sends early media', async () => {
     const uas = await startSippUas(xml('uas-early.xml'), { calls: 1 });
     cleanups.push(uas.stop);
     const lab = await labOf(callers(uas.port, { joinedWhen: 'media' }, forMs(1, 2500)));
@@ -76,12 +76,12 @@ describe.skipIf(sipp.isMissing)(sipp.title('SIPp'), () => {
     { seed: 1, loss: 0.1 },
     { seed: 2, repeat: 0.3 },
     { seed: 3, swap: 0.3 },
-  ] satisfies Faults[])('is reached through a network with faults: %o', async (faults) => {
+  ] satisfies Faults[])('is reachable over an unreliable network: %o', async (faults) => {
     const uas = await startSippUas('uas', { isEchoing: false });
     cleanups.push(uas.stop);
     const proxy = await startLossyProxy(uas.port, faults);
     cleanups.push(proxy.close);
-    // Media would go past the proxy; that SIPp is silent here is no fault.
+    // Media would bypass the proxy, so SIPp is expected to send none.
     const quiet = { media: { firstPacketWithin: '60s' } };
     const lab = await labOf(callers(proxy.port, { ...quiet, t1: '100ms', call: `sip:uas@127.0.0.1:${proxy.port}` }, forMs(20, 4000)));
     await lab.runAll();
@@ -107,7 +107,7 @@ describe.skipIf(both.isMissing)(both.title('Kamailio'), () => {
     },
   });
 
-  it.each(['off', 'sdes'])('registers our endpoints by digest and connects their calls through its record route, srtp %s', async (srtp) => {
+  it.each(['off', 'sdes'])('registers our endpoints with digest authentication and record-routes their calls, srtp %s', async (srtp) => {
     const kamailio = await startKamailio({ isDigest: true });
     cleanups.push(kamailio.stop);
     const lab = await labOf({
@@ -142,7 +142,7 @@ describe.skipIf(both.isMissing)(both.title('Kamailio'), () => {
     expect(rateOf(lab.metric('sip_rtp_lost')).pass).toBe(0);
   });
 
-  it('refuses who is not known, and whoever has the wrong password', async () => {
+  it('rejects an unknown callee and a wrong password', async () => {
     const kamailio = await startKamailio({ isDigest: true });
     cleanups.push(kamailio.stop);
     const behavior = { server: `sip:127.0.0.1:${kamailio.port}`, from: 'sip:c@sut.test', call: 'sip:nobody@sut.test' };
@@ -154,7 +154,7 @@ describe.skipIf(both.isMissing)(both.title('Kamailio'), () => {
     expect(causesOf(lab)).toEqual(['target auth-rejected', 'target status-404']);
   });
 
-  it('brings calls of a foreign phone to our endpoints', async () => {
+  it('routes calls from a third-party phone to our endpoints', async () => {
     const kamailio = await startKamailio();
     cleanups.push(kamailio.stop);
     const lab = await labOf({ called: answering(kamailio.port, 1, 4000) });
@@ -169,9 +169,9 @@ describe.skipIf(both.isMissing)(both.title('Kamailio'), () => {
 
 const decoder = needsRoot('tshark', 'sipp');
 describe.skipIf(decoder.isMissing)(decoder.title('tshark'), () => {
-  it('decodes a call with audio, video, digits and RTCP without one mark', { timeout: 90_000 }, async () => {
+  it('decodes a call with audio, video, DTMF and RTCP without errors', { timeout: 90_000 }, async () => {
     const { startTarget } = await import('../../tools/target/target.ts');
-    // An address of loopback that nobody else uses: other tests and benchmarks send there too.
+    // A dedicated loopback address, because other tests and benchmarks also send on loopback.
     const host = '127.0.77.1';
     const target = await startTarget({ host, sipAnswerDelayMs: 5 });
     cleanups.push(() => target.stop());
@@ -195,7 +195,7 @@ describe.skipIf(decoder.isMissing)(decoder.title('tshark'), () => {
     expect(capture.decode('rtp', ['rtp.p_type'], asSip).length).toBeGreaterThan(150);
     expect(new Set(capture.decode('rtpevent', ['rtpevent.event_id'], asSip))).toEqual(new Set(['4', '2', '11']));
     expect(capture.decode('rtcp', ['rtcp.pt'], asSip).length).toBeGreaterThan(1);
-    // Warnings are no marks: tshark has one for each H.264 slice whose content it does not decode.
+    // Warnings are ignored, because tshark emits one for each H.264 slice that it does not decode.
     const marks = capture.decode('_ws.malformed or _ws.expert.severity == error', ['frame.number', '_ws.expert.message'], asSip);
     expect(marks).toEqual([]);
   });

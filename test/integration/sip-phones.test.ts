@@ -1,5 +1,5 @@
-// The sip endpoint type against telephones that others wrote, both ways: baresip and linphone. The tests wait more than
-// they work, so they run at once.
+// Tests the sip endpoint type in both call directions against the softphones baresip and linphone. The tests mostly
+// wait, so they run concurrently.
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -57,12 +57,12 @@ describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 
     ['baresip', () => startBaresip()],
     ['linphone', startLinphone],
   ])('%s', (_, start) => {
-    it('is called, hears keys and is put on hold', async (test) => {
+    it('answers a call, receives DTMF and is put on hold', async (test) => {
       const phone = await started(test, start());
       const lab = await labOf(test, callTo(phone, { do: [{ talk: '1s' }, { dtmf: '42#' }, { hold: '500ms' }, { talk: '1m' }] }), 8000);
       await lab.runAll();
       expect(lab.errors()).toEqual([]);
-      await until('it says what it heard', () => phone.digits().length >= 3, 5000);
+      await until('the phone reports the digits', () => phone.digits().length >= 3, 5000);
       expect(phone.digits()).toBe('42#');
       expect(trendOf(lab.metric('sip_reinvite_duration')).count).toBe(2);
       expect(rateOf(lab.metric('sip_rtp_lost')).pass).toBe(0);
@@ -70,7 +70,7 @@ describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 
       expect(trendOf(lab.metric('sip_rtp_rtt')).count).toBeGreaterThan(0);
     });
 
-    it('calls, puts us on hold, comes back and hangs up', async (test) => {
+    it('places a call, holds, resumes and hangs up', async (test) => {
       const kamailio = await started(test, startKamailio());
       const phone = await started(test, start());
       const lab = await labOf(test, reachableAt(kamailio.port), 6000);
@@ -89,7 +89,7 @@ describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 
     });
   });
 
-  it('speak over TLS, with audio and video encrypted', async (test) => {
+  it('use TLS with encrypted audio and video', async (test) => {
     const { key, cert } = selfSigned();
     const file = join(mkdtempSync(join(tmpdir(), 'quilt-baresip-')), 'both.pem');
     writeFileSync(file, key + cert);
@@ -103,7 +103,7 @@ describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 
     expect(phone.output()).toContain('video: SRTP is Enabled');
   });
 
-  it('get packets as long as they ask for, in the codec that was agreed on', async (test) => {
+  it('receive the requested packet time in the negotiated codec', async (test) => {
     const phone = await started(test, startBaresip({ account: ['ptime=40', 'audio_codecs=G722/16000/1'] }));
     const lab = await labOf(test, callTo(phone, { media: { audio: { codec: 'PCMU', accept: ['G722'] } } }), 3000);
     await lab.runAll();
@@ -113,7 +113,7 @@ describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 
     expect(phone.output()).toContain('Set audio decoder: G722');
   });
 
-  it.skipIf(capturing.isMissing)(capturing.title('and tshark agree with us on loss and jitter'), async (test) => {
+  it.skipIf(capturing.isMissing)(capturing.title('show the same loss and jitter in tshark as in our metrics'), async (test) => {
     const first = await freePort();
     const ports = `${first}-${first + 11}`;
     const phone = await started(test, startBaresip({ config: [`rtp_ports ${first}-${first + 10}`] }));
@@ -127,7 +127,7 @@ describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 
     const seen = capture.streamFrom((port) => port >= first && port <= first + 11);
     const { pass: lost, total } = rateOf(lab.metric('sip_rtp_lost'));
     expect(lost).toBeGreaterThan(5);
-    // The last ones may still have come when we had hung up.
+    // The last packets may have arrived after we hung up.
     expect(Math.abs((seen?.lost ?? 0) - lost)).toBeLessThanOrEqual(1);
     expect(Math.abs((seen?.packets ?? 0) - (total - lost))).toBeLessThanOrEqual(3);
     const jitter = trendOf(lab.metric('sip_rtp_jitter'));
@@ -136,7 +136,7 @@ describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 
     expect(jitter.max).toBeLessThan(most * 1.1);
   });
 
-  it('reach us again when the registrar was away', async (test) => {
+  it('reach us again after a registrar outage', async (test) => {
     const kamailio = await startKamailio();
     const lab = await labOf(
       test,
@@ -151,6 +151,6 @@ describe.skipIf(need.isMissing).concurrent(need.title('telephones'), { timeout: 
     await until('we are registered again', () => trendOf(lab.metric('sip_register_recovery')).count === 1, 35_000);
     const phone = await started(test, startBaresip());
     phone.call(`sip:ann@127.0.0.1:${kamailio.port}`);
-    await until('the call is there', () => counterOf(lab.metric('sip_calls', { direction: 'in' })) === 1, 5000);
+    await until('the call arrives', () => counterOf(lab.metric('sip_calls', { direction: 'in' })) === 1, 5000);
   });
 });

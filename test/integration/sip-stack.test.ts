@@ -1,5 +1,5 @@
-// The SIP stack over the sockets of loopback: calls over each transport, what TCP does to messages, strangers and
-// forgeries, registrars, redirects and refusals, and a stack's end. What needs time is in virtual time:
+// Tests the SIP stack over loopback sockets: calls over each transport, TCP framing, stray and forged messages,
+// registration, redirects, rejections and shutdown. Timer behavior is tested in virtual time in
 // test/unit/sipstack-transactions.test.ts.
 
 import { createHash } from 'node:crypto';
@@ -20,7 +20,7 @@ const ask = (endpoint: Endpoint, target: string): Promise<RequestResult> =>
   new Promise((resolve) => endpoint.agent.request({ method: 'OPTIONS', target, onResult: resolve }));
 
 describe('a call', () => {
-  it.each(['udp', 'tcp', 'tls'] as const)('stands, is asked, put on hold and hung up over %s', async (transport) => {
+  it.each(['udp', 'tcp', 'tls'] as const)('is established, carries in-dialog requests and is hung up over %s', async (transport) => {
     const tls = transport === 'tls' ? { ...selfSigned(), isVerified: true } : undefined;
     const stack = tls === undefined ? {} : { tls: { ...tls, ca: tls.cert } };
     const caller = await startEndpoint({ transport, stack });
@@ -41,7 +41,7 @@ describe('a call', () => {
     await called.told('ended by local');
     expect([...caller.counts.keys(), ...called.counts.keys()]).toEqual([]);
     expect(caller.stack.gauges().calls + called.stack.gauges().calls).toBe(0);
-    // One connection each way: in-dialog requests go to the Contact.
+    // One connection in each direction, because in-dialog requests go to the Contact.
     expect(caller.stack.gauges().connections).toBe(transport === 'udp' ? 0 : 2);
   });
 
@@ -55,7 +55,7 @@ describe('a call', () => {
     expect(caller.stack.gauges()).toMatchObject({ calls: 0, connections: 0 });
   });
 
-  it('over TLS goes through where any certificate will do, and comes back over the connection that was opened', async () => {
+  it('succeeds over TLS without certificate verification, and responses use the same connection', async () => {
     const called = await startEndpoint({ transport: 'tls', stack: { tls: { ...selfSigned(), isVerified: true } } });
     const caller = await startEndpoint({ transport: 'tls', stack: { tls: { isVerified: false } } });
     caller.invite(uriOf(called, 'tls'));
@@ -63,40 +63,43 @@ describe('a call', () => {
     expect(called.stack.gauges().connections).toBe(1);
   });
 
-  it.each(['supported', 'required'] as const)('rings reliably where 100rel is %s, both ways', async (reliableProvisionals) => {
-    const agent = { reliableProvisionals };
-    const onInvite = (call: Endpoint['incoming'][number]): void => {
-      call.ring(183, { isReliable: true, sdp: SDP });
-      call.ring(180, { isReliable: true });
-      call.answer(SDP);
-    };
-    const one = await startEndpoint({ agent, onInvite });
-    const other = await startEndpoint({ agent, onInvite });
-    for (const [caller, called] of [
-      [one, other],
-      [other, one],
-    ] as const) {
-      const call = caller.invite(uriOf(called));
-      await until('it is answered', () => call.state() === 'established');
-      call.hangUp();
-      await until('it is over', () => call.state() === 'over');
-      expect(caller.events.slice(0, 2)).toEqual(['ringing 183 reliable', 'answered 200']);
-      caller.events.length = 0;
-      await until('it is over there', () => called.events.some((event) => event.startsWith('ended')));
-      called.events.length = 0;
-    }
-    expect(one.counts.size + other.counts.size).toBe(0);
-  });
+  it.each(['supported', 'required'] as const)(
+    'uses reliable provisional responses in both directions when 100rel is %s',
+    async (reliableProvisionals) => {
+      const agent = { reliableProvisionals };
+      const onInvite = (call: Endpoint['incoming'][number]): void => {
+        call.ring(183, { isReliable: true, sdp: SDP });
+        call.ring(180, { isReliable: true });
+        call.answer(SDP);
+      };
+      const one = await startEndpoint({ agent, onInvite });
+      const other = await startEndpoint({ agent, onInvite });
+      for (const [caller, called] of [
+        [one, other],
+        [other, one],
+      ] as const) {
+        const call = caller.invite(uriOf(called));
+        await until('the call is answered', () => call.state() === 'established');
+        call.hangUp();
+        await until('the call has ended', () => call.state() === 'over');
+        expect(caller.events.slice(0, 2)).toEqual(['ringing 183 reliable', 'answered 200']);
+        caller.events.length = 0;
+        await until('the call has ended at the callee', () => called.events.some((event) => event.startsWith('ended')));
+        called.events.length = 0;
+      }
+      expect(one.counts.size + other.counts.size).toBe(0);
+    },
+  );
 });
 
-describe('what the other side says', () => {
-  it('OPTIONS is answered with what is understood', async () => {
+describe('responses', () => {
+  it('responds to OPTIONS with 200, or 404 for an unknown user', async () => {
     const endpoint = await startEndpoint();
     expect(await ask(await startEndpoint(), uriOf(endpoint))).toMatchObject({ status: 200, cause: null });
     expect(await ask(await startEndpoint(), uriOf(endpoint, 'udp', 'nobody'))).toMatchObject({ status: 404 });
   });
 
-  it('a redirect is followed, best contact first', async () => {
+  it('follows a redirect to the highest-priority contact', async () => {
     const caller = await startEndpoint();
     const last = await startEndpoint();
     const contact: [string, string] = ['Contact', `<sip:x@${HOST}:1>;q=0.1, <${uriOf(last)}>;q=0.9`];
@@ -106,7 +109,7 @@ describe('what the other side says', () => {
     expect(last.incoming).toHaveLength(1);
   });
 
-  it('a redirect to an address leads there, past the proxy', async () => {
+  it('bypasses the proxy when redirected to an IP address', async () => {
     const last = await startEndpoint();
     const proxy = await startEndpoint({ onInvite: (call) => call.reject(302, 'Moved', [['Contact', `<${uriOf(last)}>`]]) });
     const caller = await startEndpoint({ agent: { outboundProxy: `sip:${HOST}:${proxy.port};lr` } });
@@ -115,7 +118,7 @@ describe('what the other side says', () => {
     expect(last.incoming).toHaveLength(1);
   });
 
-  it('redirects in a circle come to an end', async () => {
+  it('stops a redirect loop', async () => {
     const caller = await startEndpoint();
     const circle: Endpoint = await startEndpoint({ onInvite: (call) => call.reject(302, 'Moved', [['Contact', `<${uriOf(circle)}>`]]) });
     caller.invite(uriOf(circle), { redirectsMax: 3 });
@@ -123,21 +126,19 @@ describe('what the other side says', () => {
     expect(circle.incoming).toHaveLength(4);
   });
 
-  it('503 is told with its Retry-After', async () => {
+  it('reports a 503 with its Retry-After', async () => {
     const refusing = await startEndpoint({ onInvite: (call) => call.reject(503, undefined, [['Retry-After', '7 (later)']]) });
     const caller = await startEndpoint({ onEvent: (event) => void failures.push(event) });
     const failures: unknown[] = [];
     caller.invite(uriOf(refusing));
-    await until('it has failed', () => failures.length > 0);
+    await until('the call has failed', () => failures.length > 0);
     expect(failures.at(-1)).toMatchObject({ kind: 'failed', cause: 'unavailable', status: 503, retryAfterMs: 7000 });
   });
 });
 
 const md5 = (text: string): string => createHash('md5').update(text).digest('hex');
 
-/**
- * The nonce of a request whose credentials are those of a1:secret by RFC 7616, 3.4; null without, or with wrong ones.
- */
+/** Returns the nonce of a request with valid credentials for a1:secret (RFC 7616, section 3.4), or null if they are missing or wrong. */
 function provenNonce(text: string): string | null {
   const credentials = headerIn(text, 'Authorization');
   const field = (name: string): string => new RegExp(`[ ,]${name}="?([^",]+)`).exec(credentials)?.[1] ?? '';
@@ -148,7 +149,7 @@ function provenNonce(text: string): string | null {
 }
 
 describe('a registration', () => {
-  it('lengthens after 423, proves itself, is refreshed with what it knows, and learns that its nonce is stale', async () => {
+  it('extends its expiry after 423, authenticates, refreshes with cached credentials, and handles a stale nonce', async () => {
     const endpoint = await startEndpoint({ agent: { auth: { user: 'a1', password: 'secret' } } });
     let nonce = 'first';
     const challenge = (isStale: boolean) => ({
@@ -172,7 +173,7 @@ describe('a registration', () => {
     nonce = 'second';
     await until('it was refreshed with the new nonce', () => told.length >= 4);
     registration.unregister();
-    await until('it is gone', () => told.at(-1)?.kind === 'unregistered');
+    await until('it is unregistered', () => told.at(-1)?.kind === 'unregistered');
     expect(told[0]).toMatchObject({ kind: 'registered', expiresS: 1, isRefresh: false, challenges: 1 });
     expect(told[1]).toMatchObject({ kind: 'registered', isRefresh: true, challenges: 0 });
     expect(told.filter((event) => event.kind === 'registered' && event.isRefresh && event.challenges === 1)).toHaveLength(1);
@@ -181,7 +182,7 @@ describe('a registration', () => {
     expect(new Set(registrar.heard.map((text) => headerIn(text, 'Call-ID'))).size).toBe(1);
   });
 
-  it('is refused when the password is wrong, without a loop', async () => {
+  it('fails without looping when the password is wrong', async () => {
     const endpoint = await startEndpoint({ agent: { auth: { user: 'a1', password: 'wrong' } } });
     let asked = 0;
     const registrar = await udpPeer(endpoint.port, (text, peer) => {
@@ -194,7 +195,7 @@ describe('a registration', () => {
     expect(asked).toBe(3);
   });
 
-  it('is proved anew where a nonce is good for one request', async () => {
+  it('authenticates again when nonces are single-use', async () => {
     const endpoint = await startEndpoint({ agent: { auth: { user: 'a1', password: 'secret' } } });
     let asked = 0;
     const registrar = await udpPeer(endpoint.port, (text, peer) => {
@@ -208,7 +209,7 @@ describe('a registration', () => {
     expect(told).toMatchObject([{ kind: 'registered', challenges: 2 }]);
   });
 
-  it('is made anew when the connection breaks that calls would come in over', async () => {
+  it('is renewed when the connection for incoming calls breaks', async () => {
     const endpoint = await startEndpoint({ transport: 'tcp' });
     const connections: Socket[] = [];
     const registrar = createServer((socket) => {
@@ -237,7 +238,7 @@ describe('a registration', () => {
 });
 
 describe('strangers', () => {
-  it('a forged BYE is answered 481 and counted, and the call stays', async () => {
+  it('a forged BYE gets 481, is counted, and does not end the call', async () => {
     const called = await startEndpoint();
     const caller = await udpPeer(called.port);
     const stranger = await udpPeer(called.port);
@@ -267,7 +268,7 @@ describe('strangers', () => {
     expect(called.events).toEqual(['answered 200', 'ended by remote']);
   });
 
-  it('a response with a second Via was meant for somebody else (8.1.3.3)', async () => {
+  it('a response with a second Via is discarded (8.1.3.3)', async () => {
     const endpoint = await startEndpoint();
     const peer = await udpPeer(endpoint.port, (text, self) => {
       const other = `Via: SIP/2.0/UDP ${HOST}:9;branch=z9hG4bK-other\r\n`;
@@ -278,7 +279,7 @@ describe('strangers', () => {
     expect(endpoint.counts.get('stray-response')).toBe(1);
   });
 
-  it('responses, ACKs and rubbish to nobody are counted by kind and leave nothing', async () => {
+  it('stray responses, stray ACKs and garbage are counted by kind and leave no state', async () => {
     const endpoint = await startEndpoint();
     const stranger = await udpPeer(endpoint.port);
     const at = `${HOST}:${stranger.port}`;
@@ -300,7 +301,7 @@ describe('TCP', () => {
   const requestOf = (endpoint: Endpoint, port: number, cseq: number): string =>
     peerRequest('OPTIONS', { at: `${HOST}:${port}`, uri: uriOf(endpoint, 'tcp'), transport: 'TCP', cseq });
 
-  it('messages in pieces and messages in one piece are the same messages', async () => {
+  it('parses fragmented and coalesced messages', async () => {
     const endpoint = await startEndpoint({ transport: 'tcp' });
     const peer = await tcpPeer(endpoint.port);
     for (const byte of Buffer.from(requestOf(endpoint, peer.port, 1))) {
@@ -314,7 +315,7 @@ describe('TCP', () => {
     expect(endpoint.stack.gauges()).toMatchObject({ connections: 1, transactions: 0 });
   });
 
-  it('a message that is too large is refused before it is read, and the connection closed', async () => {
+  it('rejects an oversized message before reading it, and closes the connection', async () => {
     const endpoint = await startEndpoint({ transport: 'tcp', stack: { limits: { messageBytes: 4096 } } });
     const peer = await tcpPeer(endpoint.port);
     peer.send(requestOf(endpoint, peer.port, 1).replace('Content-Length: 0', 'Content-Length: 5000000'));
@@ -327,7 +328,7 @@ describe('TCP', () => {
     expect(endpoint.stack.gauges().connections).toBe(0);
   });
 
-  it('half a message that stays half is closed; a busy connection with half a message behind each piece is not', async () => {
+  it('closes a connection with a stalled partial message, but not a busy one whose segments end mid-message', async () => {
     const endpoint = await startEndpoint({ transport: 'tcp', stack: { limits: { partialMessageMs: 400 } } });
     const dead = await tcpPeer(endpoint.port);
     const busy = await tcpPeer(endpoint.port);
@@ -346,7 +347,7 @@ describe('TCP', () => {
     expect(endpoint.counts.get('half-open')).toBe(1);
   });
 
-  it('a connection that breaks fails what waits for an answer on it, and the next request opens another', async () => {
+  it('fails pending transactions when a connection breaks, and opens a new one for the next request', async () => {
     const endpoint = await startEndpoint({ transport: 'tcp' });
     const other = await startEndpoint({ transport: 'tcp', onInvite: () => void other.stack.close() });
     endpoint.invite(uriOf(other, 'tcp'));
@@ -359,7 +360,7 @@ describe('TCP', () => {
 });
 
 describe('close', () => {
-  it('leaves no call, timer, connection or callback, and does not wait for handshakes that never end', async () => {
+  it('leaves no call, timer, connection or callback, and does not wait for stalled handshakes', async () => {
     const tls = { ...selfSigned(), isVerified: false };
     const endpoint = await startEndpoint({ transport: 'tls', stack: { tls }, onInvite: (call) => call.ring() });
     const caller = await startEndpoint({ transport: 'tls', stack: { tls } });

@@ -1,5 +1,5 @@
-// The sipp endpoint type with the real SIPp, against SIPp as the called side: calls follow the endpoints, a person's
-// XML and CSV files, failed calls, every way in which a process may end. Nothing may be left behind.
+// Tests the sipp endpoint type with the real SIPp as both caller and callee: call concurrency, user-supplied XML and
+// CSV files, failed calls, and each way in which a process can exit. No process may be left behind.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** SIPp waiting for calls; gives its port once it is bound. */
+/** Starts SIPp as the callee and returns its port once it is bound. */
 async function answering(...scenario: string[]): Promise<number> {
   const port = await freePort('udp', '127.0.0.1');
   const control = await freePort('udp', '127.0.0.1');
@@ -76,7 +76,7 @@ const levelOf = (lab: WorkerLab): { last: number; max: number } => {
   return { last: levels.at(-1)?.last ?? -1, max: Math.max(0, ...levels.map(({ max }) => max)) };
 };
 
-/** Processes of this lab: their command lines hold its server. */
+/** Returns the PIDs of this test's processes, identified by the server address in their command lines. */
 function processesTo(port: number): number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
@@ -106,7 +106,7 @@ Content-Length: 0
 
 ]]></send>${inside}</scenario>`;
 
-/** Answers what comes from ann or bob and is about blue. */
+/** Responds to requests from ann or bob whose subject contains "blue". */
 const ANSWER = `<?xml version="1.0" encoding="UTF-8"?><scenario name="answer">
 <recv request="OPTIONS"><action>
 <ereg regexp="sip:(ann|bob)@" search_in="hdr" header="From:" check_it="true" assign_to="1"/>
@@ -125,7 +125,7 @@ Content-Length: 0
 
 const need = needs('sipp');
 describe.skipIf(need.isMissing)(need.title('calls'), () => {
-  it('are as many at a time as there are endpoints, in one process, and all are counted', async () => {
+  it('run concurrently, one per endpoint, in one process, and are all counted', async () => {
     const port = await answering();
     const shape = [
       { step: 2, for: '1500ms' },
@@ -147,7 +147,7 @@ describe.skipIf(need.isMissing)(need.title('calls'), () => {
     expect(processesTo(port)).toEqual([]);
   });
 
-  it('come at a rate for each endpoint, over several processes', async () => {
+  it('are placed at a per-endpoint rate across several processes', async () => {
     const port = await answering();
     const behavior = { calls: { rate: 4, length: '50ms' }, endpointsPerProcess: 2 };
     const lab = await run(port, behavior, { endpoints: 5, shape: [{ step: 5, for: '4s' }] });
@@ -159,22 +159,22 @@ describe.skipIf(need.isMissing)(need.title('calls'), () => {
     expect(lab.counts()).toEqual({ started: 5, finished: 5, failed: 0 });
   });
 
-  it("follow a person's own XML and CSV file, with keys", async () => {
+  it('follow user-supplied XML and CSV files, with keys', async () => {
     const ask = uac('<recv response="200"/>');
     const folder = folderWith({ 'ask.xml': ask, 'answer.xml': ANSWER, 'users.csv': 'SEQUENTIAL\nann;\nbob;\n' });
     const port = await answering('-sf', join(folder, 'answer.xml'));
     const behavior = { scenario: './ask.xml', inject: ['./users.csv'], keys: { room: 'blue-${endpoint.id}' }, calls: { rate: 10 } };
     const lab = await run(port, behavior, { endpoints: 2, folder });
-    // Without a response timer in the XML, calls that ran through let endpoints in.
+    // Without a response timer in the XML, an endpoint counts as joined after a completed call.
     expect(sumOf(lab, 'sipp_calls_succeeded')).toBeGreaterThan(10);
     expect(trendOf(lab.metric('ep_join_duration')).count).toBe(2);
     expect(trendOf(lab.metric('sipp_response_time')).count).toBe(0);
-    // The key differs for each endpoint, so they have a process each.
+    // The key differs per endpoint, so each endpoint has its own process.
     expect(foldersOf(lab)).toHaveLength(2);
     expect(causesOf(lab)).toEqual([]);
   });
 
-  it("that fail are the target's, with SIPp's reason", async () => {
+  it("that fail are attributed to the target, with SIPp's reason", async () => {
     const port = await answering();
     const folder = folderWith({ 'ask.xml': uac('<recv response="486"/>').replaceAll('[field0]', 'x') });
     const lab = await run(port, { scenario: './ask.xml', keys: { room: 'blue' }, timeouts: { receive: '300ms' } }, { folder });
@@ -183,7 +183,7 @@ describe.skipIf(need.isMissing)(need.title('calls'), () => {
     expect(lab.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });
 
-  it('that are refused name the answer', async () => {
+  it('that are rejected report the response', async () => {
     const answer = ['SIP/2.0 503 Overloaded', '[last_Via:]', '[last_From:]', '[last_To:];tag=1', '[last_Call-ID:]', '[last_CSeq:]'];
     const send = `<send><![CDATA[\n${[...answer, 'Content-Length: 0'].join('\n')}\n\n]]></send>`;
     const folder = folderWith({
@@ -191,10 +191,10 @@ describe.skipIf(need.isMissing)(need.title('calls'), () => {
     });
     const lab = await run(await answering('-sf', join(folder, 'busy.xml')), {});
     expect(causesOf(lab)).toEqual(['target unexpected-message']);
-    expect(examplesOf(lab)).toContain('503 Overloaded, to a call of SIPp to 127.0.0.1');
+    expect(examplesOf(lab)).toContain('503 Overloaded, in response to a SIPp call to 127.0.0.1');
   });
 
-  it('that do not end within the grace are cut', async () => {
+  it('that outlast the graceful stop are cut', async () => {
     const port = await answering();
     const lab = await run(port, { calls: { length: '60s' } }, { endpoints: 3, gracefulStop: '1s' });
     expect(sumOf(lab, 'sipp_calls_cut')).toBe(3);
@@ -204,11 +204,11 @@ describe.skipIf(need.isMissing)(need.title('calls'), () => {
   });
 });
 
-describe.skipIf(need.isMissing)(need.title('a process that ends by itself'), () => {
+describe.skipIf(need.isMissing)(need.title('a process that exits unexpectedly'), () => {
   it.each([
-    ['XML that cannot be read', '<scenario><bad/></scenario>', {}, /bad\.xml|bad/],
-    ['an argument that SIPp does not know', uac(''), { inject: ['./users.csv'], args: ['-quilt', '1'] }, /-quilt/],
-  ])("is the generator's fault for %s", async (_name, xml, more, example) => {
+    ['invalid XML', '<scenario><bad/></scenario>', {}, /bad\.xml|bad/],
+    ['an unknown SIPp argument', uac(''), { inject: ['./users.csv'], args: ['-quilt', '1'] }, /-quilt/],
+  ])('is a generator error for %s', async (_name, xml, more, example) => {
     const lab = await run(
       9,
       { scenario: './bad.xml', ...more },
@@ -218,13 +218,13 @@ describe.skipIf(need.isMissing)(need.title('a process that ends by itself'), () 
     expect(examplesOf(lab)).toMatch(example);
   });
 
-  it("is the target's when it takes no connections", async () => {
+  it('is a target error when the target refuses connections', async () => {
     const lab = await run(await freePort('tcp', '127.0.0.1'), { transport: 't1' }, { endpoints: 2 });
     expect(causesOf(lab)).toEqual(['target connect-refused']);
     expect(lab.counts()).toEqual({ started: 2, finished: 0, failed: 2 });
   });
 
-  it("is the generator's when somebody kills it", async () => {
+  it('is a generator error when it is killed', async () => {
     const port = await answering();
     const lab = await start(port, {}, { shape: [{ step: 1, for: '30s' }] });
     lab.grant(60_000);
@@ -253,7 +253,7 @@ describe.skipIf(need.isMissing)(need.title('nothing is left behind'), () => {
     await expect.poll(() => processesTo(port), { timeout: 5000 }).toEqual([]);
   });
 
-  it('when the grant passes', async () => {
+  it('when the grant expires', async () => {
     const port = await answering();
     const lab = await start(port, {}, { endpoints: 2, shape: [{ step: 2, for: '30s' }] });
     lab.grant(900);

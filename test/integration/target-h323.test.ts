@@ -1,5 +1,5 @@
-// The target's H.323 side on real sockets: its callers share meetings, media, PIN and faults with those of SIP. What is
-// on the wire is judged in h323-oracle.test.ts.
+// Tests the target's H.323 server on real sockets. H.323 callers share meetings, media, PINs and faults with SIP
+// callers. h323-oracle.test.ts validates the wire format.
 
 import { expect, onTestFinished, test } from 'vitest';
 import type { Channel } from '../../node/h323/control/types.ts';
@@ -31,7 +31,7 @@ async function start(options: Partial<TargetOptions> = {}) {
   const ring = (to = meeting.id, ear = sharedEar, video?: string) =>
     dial(terminal, to, { host: HOST, port: target.h323Port! }, mediaAt(ear.port, 'PCMU', video));
 
-  /** Resolves when the bridge too knows that the channels are open. */
+  /** Joins the meeting, and resolves once the bridge also considers the channels open. */
   async function enter(ear = sharedEar, video?: string) {
     const watched = ring(meeting.id, ear, video);
     const [audio] = await Promise.all([watched.channel('audio', 'send'), watched.channel('audio', 'receive')]);
@@ -43,7 +43,7 @@ async function start(options: Partial<TargetOptions> = {}) {
   return { target, api, meeting, ring, enter };
 }
 
-test('callers by H.323 and SIP are in one meeting and hear each other', async () => {
+test("H.323 and SIP callers join one meeting and receive each other's media", async () => {
   const { target, meeting, enter } = await start({ sipMedia: 'forward' });
   expect(meeting.h323Uri).toBe(`h323:${meeting.id}@${HOST}:${target.h323Port}`);
   const [room, phone, ear] = await Promise.all([enter(), udpClient(target.sipPort!), openEar()]);
@@ -51,7 +51,7 @@ test('callers by H.323 and SIP are in one meeting and hear each other', async ()
   const { mediaPort, toTag } = await callIn(phone, meeting.sipUri, 'c1', ear.port);
   room.send(room.audio);
   ear.socket.send(rtp({ sequence: 2 }), mediaPort, HOST);
-  await until('both have heard', () => ear.received.length + room.ear.received.length === 2);
+  await until('both have received media', () => ear.received.length + room.ear.received.length === 2);
   expect([ear.received, room.ear.received]).toEqual([[rtp({ sequence: 1 })], [rtp({ sequence: 2 })]]);
   room.call.hangUp();
   phone.request('BYE', { uri: meeting.sipUri, callId: 'c1', toTag, cseq: 2 });
@@ -60,15 +60,15 @@ test('callers by H.323 and SIP are in one meeting and hear each other', async ()
   expect(target.stats()).toMatchObject({ participants: { peak: 2 }, sip: each, h323: each });
 });
 
-test('the PIN comes either way; calls end with a wrong one, their participant, their meeting and the target', async () => {
+test('accepts the PIN as user input or RTP events; ends calls on a wrong PIN, participant removal, meeting deletion and shutdown', async () => {
   const { target, api, meeting, ring, enter } = await start({ sipPin: 'required', sipPinMs: 600_000 });
   const [byInput, byEvents, wrong] = await Promise.all([enter(), enter(), enter()]);
   wrong.call.sendInput('1#');
   await wrong.event('ended');
   byInput.call.sendInput('4711#');
-  await until('one is in', () => target.stats().participants.active === 1);
+  await until('one caller has joined', () => target.stats().participants.active === 1);
   for (const packet of [...'4711#'].flatMap((key, index) => keyPackets(key, 3 * index, 800 * index))) byEvents.send(byEvents.audio, packet);
-  await until('two are in', () => target.stats().participants.active === 2);
+  await until('two callers have joined', () => target.stats().participants.active === 2);
   await api('DELETE', `meetings/${meeting.id}/participants/p1`);
   await byInput.event('ended');
   await api('DELETE', `meetings/${meeting.id}`);
@@ -81,7 +81,7 @@ test('the PIN comes either way; calls end with a wrong one, their participant, t
   expect(target.stats().h323).toMatchObject({ calls: { active: 0, ended }, digits: { event: 5, input: 7 } });
 });
 
-test('refusals and faults', async () => {
+test('rejections and faults', async () => {
   const { target, api, ring, enter } = await start({ participantsMax: 1 });
   await enter();
   expect(await ring().event('failed')).toMatchObject({ cause: 'busy' });
@@ -96,19 +96,19 @@ test('refusals and faults', async () => {
   expect(await ring().event('failed')).toMatchObject({ cause: 'unavailable' });
   await api('PATCH', 'settings', { sipRejectRate: 0, sipSilentRate: 1 });
   ring();
-  await until('all is counted', () => target.stats().h323.injected.silent + target.stats().h323.calls.cancelled === 2);
+  await until('all calls are counted', () => target.stats().h323.injected.silent + target.stats().h323.calls.cancelled === 2);
   const calls = { active: 1, rejected: { busy: 1, 'not-found': 1, unavailable: 1 }, ended: { dropped: 1 } };
   expect(target.stats()).toMatchObject({ participants: { active: 1 }, h323: { calls, injected: { reject: 1, drop: 1 } } });
   await expect(startTarget({ h323Port: target.h323Port })).rejects.toMatchObject({ code: 'EADDRINUSE' });
 });
 
-test('content goes to the others, also to who comes late, and a new presenter unseats the old', async () => {
+test('forwards content to the others, including late joiners, and a new presenter replaces the previous one', async () => {
   const { target, enter } = await start();
   const [first, second] = await Promise.all([enter(await openEar(), 'H264'), enter(await openEar(), 'H264'), enter()]);
   first.call.setContent(true);
   const slides = await first.channel('content', 'send');
   const late = await enter(await openEar(), 'H264');
-  await until('the others see it', () => {
+  await until('the others receive content', () => {
     first.send(slides);
     return second.ear.received.length > 0 && late.ear.received.length > 0;
   });
@@ -117,11 +117,11 @@ test('content goes to the others, also to who comes late, and a new presenter un
   await first.channel('content', 'receive');
   expect(first.channelNow('content', 'send')).toBeUndefined();
   second.call.hangUp();
-  await until('the show is over', () => [first, late].every((each) => each.channelNow('content', 'receive') === undefined));
+  await until('the presentation has ended', () => [first, late].every((each) => each.channelNow('content', 'receive') === undefined));
   expect(target.stats().h323).toMatchObject({ presentations: 2, calls: { active: 3 } });
 });
 
-test('calls from one port get the ports that others hold and do not use, until there is none', async () => {
+test('calls from one port reuse ports that other calls hold but do not use, until none is left', async () => {
   const { target, ring, enter } = await start({ sipPortsMax: 5 });
   for (let count = 1; count <= 5; count += 1) {
     const { send, audio, ear } = await enter();

@@ -1,5 +1,5 @@
-// The target's HTTP side over loopback, as a client sees it: the whole API, its limits, injected faults that can be
-// counted exactly, capacity, and what stopping does to requests in flight.
+// Tests the target's HTTP server over loopback: the API, its limits, exact counts of injected faults, capacity, and the
+// effect of shutdown on in-flight requests.
 
 import type { AddressInfo, Socket } from 'node:net';
 import { Client, Pool } from 'undici';
@@ -12,7 +12,7 @@ import { serveStore } from '../../tools/target/store.ts';
 import { buildHttp, startTarget, type Target } from '../../tools/target/target.ts';
 import { GARBAGE } from '../../tools/target/traffic.ts';
 
-/** Waits for what is sure to come; the bound is for a busy machine, and only a failure ever reaches it. */
+/** Polls for an expected value. The timeout allows for a busy machine and is only reached on failure. */
 const eventually = <Value>(read: () => Value) => expect.poll(read, { timeout: 10_000, interval: 5 });
 
 const FAST = { serviceTimeMs: 0, serviceTimeJitterMs: 0 };
@@ -50,7 +50,7 @@ function parse(text: string): any {
 }
 
 describe('API', () => {
-  test('a meeting from its creation to its end', async () => {
+  test('the lifecycle of a meeting', async () => {
     const { target, call } = await start();
     const created = await call('POST', '/api/meetings', { title: 'stand-up' });
     expect(created.status).toBe(201);
@@ -94,7 +94,7 @@ describe('API', () => {
     expect(target.stats().requests).toEqual(stats.requests);
   });
 
-  test('pages of meetings cover all of them once', async () => {
+  test('pagination returns every meeting once', async () => {
     const { call } = await start();
     for (let index = 0; index < 5; index += 1) await call('POST', '/api/meetings', { title: `m${index}`, passcode: 'p' });
     const titles: string[] = [];
@@ -109,7 +109,7 @@ describe('API', () => {
     expect((await call('GET', '/api/meetings?offset=many')).status).toBe(400);
   });
 
-  test('a journey logs in, and its token is worth something', async () => {
+  test('a login returns a token that authorizes requests', async () => {
     const { call } = await start();
     const { status, json } = await call('POST', '/api/login', { user: 'ada', password: 'secret' });
     expect(status).toBe(200);
@@ -122,7 +122,7 @@ describe('API', () => {
     expect((await call('POST', '/api/login', { user: 'ada', password: 'x' })).status).toBe(401);
   });
 
-  test('bad requests get 400 with a reason, unknown routes 404, and neither harms', async () => {
+  test('returns 400 with a reason for bad requests and 404 for unknown routes, and stays healthy', async () => {
     const { target, call } = await start();
     for (const body of [{}, { title: '' }, { title: 'x'.repeat(201) }, [], 'text', null]) {
       const { status, json } = await call('POST', '/api/meetings', body);
@@ -136,7 +136,7 @@ describe('API', () => {
     expect(controlRequests).toBe(1);
   });
 
-  test('limits of meetings and participants are answered with 409', async () => {
+  test('returns 409 at the meeting and participant limits', async () => {
     const { call } = await start({ meetingsMax: 1, participantsMax: 1 });
     const { id, passcode } = (await call('POST', '/api/meetings', { title: 'only' })).json;
     expect(await call('POST', '/api/meetings', { title: 'more' })).toMatchObject({ status: 409, json: { error: 'too_many_meetings' } });
@@ -157,11 +157,11 @@ describe('API', () => {
 });
 
 describe('faults', () => {
-  test('injected errors are exactly those that the seed foretells', async () => {
+  test('injects exactly the faults that the seed determines', async () => {
     const rates = { seed: 5, errorRate: 0.2, garbageRate: 0.1, resetRate: 0.05 };
     const { target, call } = await start(rates);
     const checked = checkOptions(rates);
-    if (!checked.ok) throw new Error('options are good');
+    if (!checked.ok) throw new Error('expected valid options');
     const seen: string[] = [];
     for (let index = 0; index < 200; index += 1) {
       const answer = await call('GET', '/api/meetings').catch((error: NodeJS.ErrnoException) => ({
@@ -184,7 +184,7 @@ describe('faults', () => {
     });
   });
 
-  test('settings change while it runs, health and stats answer through any fault', async () => {
+  test('settings can change at run time, and faults do not affect health and stats', async () => {
     const { call } = await start();
     expect((await call('GET', '/api/meetings')).status).toBe(200);
     expect(await call('PATCH', '/api/settings', { errorRate: 1 })).toMatchObject({ status: 200, json: { errorRate: 1 } });
@@ -195,14 +195,14 @@ describe('faults', () => {
     const refused = await call('PATCH', '/api/settings', { errorRate: 0, hangRate: 3, speed: 1 });
     expect(refused.status).toBe(400);
     expect(refused.json.message).toMatch(/hangRate.*speed/);
-    expect((await call('GET', '/api/settings')).json.errorRate, 'nothing of a bad patch is applied').toBe(1);
+    expect((await call('GET', '/api/settings')).json.errorRate, 'an invalid patch is not partially applied').toBe(1);
     await call('PATCH', '/api/settings', { errorRate: 0 });
     expect((await call('GET', '/api/meetings')).status).toBe(200);
   });
 
-  test('settings are refused to other machines', async () => {
+  test('rejects settings changes from remote hosts', async () => {
     const checked = checkOptions({});
-    if (!checked.ok) throw new Error('options are good');
+    if (!checked.ok) throw new Error('expected valid options');
     const http = buildHttp(createService(checked.value, systemClock));
     cleanups.push(() => http.close());
     const patch = (remoteAddress: string) =>
@@ -212,7 +212,7 @@ describe('faults', () => {
     expect((await patch('127.0.0.1')).statusCode).toBe(200);
   });
 
-  test('beyond capacity and queue requests get 429 with Retry-After, and all are accounted for', async () => {
+  test('returns 429 with Retry-After beyond the capacity and queue, and counts each rejection', async () => {
     const { target, call } = await start({ capacityRps: 1, queueMsMax: 0 });
     const answers = await Promise.all(Array.from({ length: 6 }, () => call('GET', '/api/meetings')));
     const turnedAway = answers.filter((answer) => answer.status === 429);
@@ -226,7 +226,7 @@ describe('faults', () => {
     expect((await call('GET', '/api/meetings')).status).toBe(200);
   });
 
-  test('a hung request never answers, is bounded by requestsMax, and ends when the client leaves', async () => {
+  test('a hung request gets no response, counts toward requestsMax, and ends when the client disconnects', async () => {
     const { target, call } = await start({ hangRate: 1, requestsMax: 2 });
     const client = new Client(target.url, { pipelining: 1 });
     const other = new Client(target.url);
@@ -241,8 +241,8 @@ describe('faults', () => {
 });
 
 describe('stopping', () => {
-  test('requests in flight are answered, and stopping twice is one stop', async () => {
-    // A connection that stayed open would hold the stop for longer than the test may last.
+  test('completes in-flight requests, and stop is idempotent', async () => {
+    // A connection left open would delay the stop beyond the test timeout.
     const { target, call } = await start({ serviceTimeMs: 100, drainMsMax: 60_000 });
     const inFlight = Promise.all(Array.from({ length: 4 }, () => call('GET', '/api/meetings')));
     await eventually(() => target.stats().requests.active).toBe(4);
@@ -252,7 +252,7 @@ describe('stopping', () => {
     for (const answer of await inFlight) expect(answer.status).toBe(200);
   });
 
-  test('what does not end by itself is cut and counted', async () => {
+  test('aborts and counts requests that outlast the drain timeout', async () => {
     const { target, call } = await start({ hangRate: 1, drainMsMax: 50 });
     const hung = call('GET', '/api/meetings').catch((error: Error) => error);
     await eventually(() => target.stats().requests.active).toBe(1);
@@ -260,14 +260,14 @@ describe('stopping', () => {
     expect(await hung).toBeInstanceOf(Error);
   });
 
-  test('a port in use and wrong options are errors, not crashes', async () => {
+  test('a port in use and invalid options are errors, not crashes', async () => {
     const { target } = await start();
     await expect(startTarget({ port: Number(new URL(target.url).port) })).rejects.toMatchObject({ code: 'EADDRINUSE' });
     await expect(startTarget({ errorRate: 7, seed: -1 })).rejects.toThrow(/errorRate.*seed|seed.*errorRate/);
   });
 });
 
-test('a target with a store serves only while that answers', async () => {
+test('a target with a store serves requests only while the store is reachable', async () => {
   const store = await serveStore('127.0.0.1', 0);
   const sessions: Socket[] = [];
   store.on('connection', (socket) => sessions.push(socket));

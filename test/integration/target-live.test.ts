@@ -1,5 +1,5 @@
-// The target's live streams and webcasts, as viewers meet them: playlists at moments that a clock moved by hand decides,
-// segments judged by ffmpeg, the faults that make players stall, and the socket with polls and chat.
+// Tests the target's live streams and webcasts from a viewer's side: playlists under a manual clock, segments validated
+// by ffmpeg, faults that stall players, and the WebSocket with polls and chat.
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -20,7 +20,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-/** At 2026-01-02T00:00:01Z: half of segment 43200 is there. */
+/** Starts the target at 2026-01-02T00:00:01Z, halfway through segment 43200. */
 async function start(options: Partial<TargetOptions> = {}) {
   const clock = { ...createLabClock(), epochMs: Date.UTC(2026, 0, 2) };
   const target = await startTarget(
@@ -41,7 +41,7 @@ async function start(options: Partial<TargetOptions> = {}) {
 }
 
 describe('playlists', () => {
-  test('a live one slides with the wall clock', async () => {
+  test('a live playlist slides with the wall clock', async () => {
     const { clock, text } = await start();
     const head = '#EXTM3U\n#EXT-X-VERSION:3\n#EXT-X-TARGETDURATION:2\n';
     const segment = (number: number, time: string) => `#EXT-X-PROGRAM-DATE-TIME:2026-01-${time}.000Z\n#EXTINF:2.000,\n${number}.ts\n`;
@@ -51,7 +51,7 @@ describe('playlists', () => {
     expect(await text('/live/low/index.m3u8')).toBe(`${head}#EXT-X-MEDIA-SEQUENCE:43198\n${last}${segment(43_200, '02T00:00:00')}`);
   });
 
-  test('with low latency: parts, a hint, reports, and a request that is held until there is news', async () => {
+  test('a low-latency playlist has parts, a preload hint, rendition reports and blocking reloads', async () => {
     const { target, clock, text } = await start({ hlsWindow: 9 });
     const path = '/live-ll-cmaf/low/index.m3u8';
     const edge = (await text(path)).split('\n').slice(-6, -1);
@@ -69,7 +69,7 @@ describe('playlists', () => {
     expect(delta).not.toContain('EXT-X-MAP');
   });
 
-  test('go packed to who takes gzip, with what a CDN says of them', async () => {
+  test('are gzip-compressed on request and carry CDN cache headers', async () => {
     const { clock, get } = await start();
     const first = await get('/vod/low/index.m3u8', { 'accept-encoding': 'gzip' });
     await clock.advance(5_000);
@@ -82,7 +82,7 @@ describe('playlists', () => {
     expect(await second.text()).toMatch(/#EXT-X-PLAYLIST-TYPE:VOD.*\n29\.ts\n#EXT-X-ENDLIST\n$/s);
   });
 
-  test('are for who has a token, or a cookie, where a stream wants one', async () => {
+  test('require a token or a cookie on protected streams', async () => {
     const { target, get, text } = await start();
     const made = await fetch(`${target.url}/api/webcasts/any/viewers`, { method: 'POST', headers: { connection: 'close' } });
     const { token } = (await made.json()) as { token: string };
@@ -97,7 +97,7 @@ describe('playlists', () => {
 });
 
 describe('segments', () => {
-  test.skipIf(ffmpeg.isMissing)(ffmpeg.title('are what ffmpeg takes for H.264 and AAC, in all forms'), async () => {
+  test.skipIf(ffmpeg.isMissing)(ffmpeg.title('are valid H.264 and AAC for ffmpeg in all formats'), async () => {
     const { target } = await start({ hlsVodSegments: 2 });
     const probe = async (count: 'packets' | 'frames', path: string) => {
       const entries = [`-count_${count}`, '-show_entries', `stream=codec_name,height,nb_read_${count}`, '-of', 'csv=p=0'];
@@ -107,11 +107,11 @@ describe('segments', () => {
     const pictures = ['h264,180,100', 'h264,360,100', 'h264,720,100'];
     expect(await probe('packets', 'vod/master')).toEqual(['', 'aac,188', ...pictures]);
     expect(await probe('packets', 'vod-cmaf-aes/master')).toEqual(['', 'aac,188', ...pictures]);
-    // Decoded, which costs more.
+    // Decode only one rendition, because decoding is slower.
     expect(await probe('frames', 'vod-ranges/low/index')).toEqual(['', 'aac,188', 'h264,180,100']);
   });
 
-  test('go on where the one before ended: no packet is missing between them', () => {
+  test('have continuous packet counters across segment boundaries', () => {
     const cut = cutOf(2_000, 400);
     for (const rendition of RENDITIONS) {
       const counters = new Map<number, number>();
@@ -128,7 +128,7 @@ describe('segments', () => {
     }
   });
 
-  test('come in ranges, and not before they are there', async () => {
+  test('support range requests and are not served before they exist', async () => {
     const { get } = await start();
     const whole = Buffer.from(await (await get('/live/low/43199.ts')).arrayBuffer());
     const part = await get('/live/low/43199.ts', { range: 'bytes=188-375' });
@@ -149,7 +149,7 @@ describe('faults', () => {
       () => null,
     );
 
-  test('playlists stand still, and are where they would be afterwards', async () => {
+  test('a stalled playlist freezes, then catches up with the clock', async () => {
     const { clock, text, set } = await start();
     const sequence = async () => /SEQUENCE:(\d+)/.exec(await text('/live/low/index.m3u8'))?.[1];
     await set({ hlsStall: 'on' });
@@ -160,7 +160,7 @@ describe('faults', () => {
     expect(await sequence()).toBe('43202');
   });
 
-  test('a segment has the same fault for all, and the target counts them', async () => {
+  test('a segment has the same fault for every client, and the target counts the faults', async () => {
     const { target, set } = await start({ hlsMissingRate: 0.3, hlsShortRate: 0.3 });
     const numbers = Array.from({ length: 20 }, (_, number) => number);
     const first = await Promise.all(numbers.map((number) => fetched(target, number)));
@@ -178,7 +178,7 @@ describe('faults', () => {
   });
 });
 
-test('the socket of a webcast: presence, events, chat and polls', async () => {
+test('the webcast WebSocket delivers presence, events, chat and polls', async () => {
   const { target, clock } = await start({ webcastChatRps: 1 });
   const post = async (path: string, body: object = {}) => {
     const headers = { 'content-type': 'application/json', connection: 'close' };
@@ -199,7 +199,7 @@ test('the socket of a webcast: presence, events, chat and polls', async () => {
     }),
   );
   const [one, two] = sockets as [WebSocket, WebSocket];
-  /** What both were told since the last time, once that is as many. */
+  /** Waits until both sockets have received `count` new messages, and returns them. */
   const news = async (count: number) => {
     await expect.poll(() => clock.advance(1).then(() => heard.map(({ length }) => length))).toEqual([count, count]);
     const [first, second] = heard.map((messages) => messages.splice(0).map((message) => JSON.parse(message)));

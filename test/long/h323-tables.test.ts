@@ -1,6 +1,6 @@
-// The PER tables of H.323 against tshark, whose decoders are generated from the ITU's ASN.1. A round trip of our own cannot
-// show a wrong range, a forgotten `...` or two fields changed over. Here random values that reach every field of every table
-// are encoded by us, and tshark must find the same names, nested alike, in the same order, with the same values.
+// Checks the H.323 PER tables against tshark, whose decoders are generated from the ITU's ASN.1. A round trip through
+// our own codec cannot reveal a wrong range, a missing `...` or two swapped fields. The tests encode random values that
+// cover every field of every table, and tshark must decode the same names, nesting, order and values.
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -24,7 +24,7 @@ const tshark = needs('tshark');
 const folder = mkdtempSync(join(tmpdir(), 'quilt-tables-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** Link type 252 has frames that name their dissector, in tag 12. */
+/** Frames of link type 252 name their dissector in tag 12. */
 function dissect(dissector: string, messages: readonly Uint8Array[], ...flags: string[]): string {
   const head = concat(u16(12), u16(8), Buffer.from(dissector.padEnd(8, '\0')), new Uint8Array(4));
   const frames = messages.map((bytes, seconds) => ({ seconds, fraction: 0, bytes: concat(head, bytes) }));
@@ -46,7 +46,7 @@ interface Field {
   readonly children: Field[];
 }
 
-/** The fields of H.225.0, H.235 and H.245 in one packet of PDML. */
+/** Returns the H.225.0, H.235 and H.245 fields of one PDML packet. */
 function fieldsOf(packet: string): Field[] {
   const top: Field[] = [];
   const stack = [top];
@@ -74,18 +74,18 @@ function fieldsOf(packet: string): Field[] {
 const plain = (name: string): string => name.replace(/^profileAndLevel|[-_]/g, '').toLowerCase();
 const hexOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
-/** Where tshark has another name than our tables. */
+/** Fields that tshark names differently from our tables. */
 const RENAMED: Record<string, string> = {
   nonStandard: 'nonStandardData',
   nonStandardIdentifier: 'nonStandard',
   pictureRate: 'framesPerSecond',
 };
-/** tshark shows the H.245 inside an octet string as a field beside it. */
+/** tshark shows H.245 embedded in an octet string as a sibling field. */
 const isOwn = ({ label }: Field): boolean => label !== 'PDU Type' && label !== 'OpenLogicalChannel';
-/** We cannot make up the inside of an opaque field, and tshark cannot read signed tokens: all is compared up to their name. */
+/** We cannot generate the content of an opaque field, and tshark cannot decode signed tokens, so the comparison stops at their names. */
 const END = ': the comparison ends here';
 
-/** Where tshark's `field` first departs from `value`. */
+/** Describes the first difference between tshark's `field` and `value`. */
 function difference(type: Type, value: unknown, field: Field): string | undefined {
   if (type === Signed) return END;
   if (type.shape === TimeStamp.shape) return Date.parse(field.show) === Number(value) * 1000 ? undefined : `: is read as ${field.show}`;
@@ -118,7 +118,7 @@ function difference(type: Type, value: unknown, field: Field): string | undefine
     case 'sequence':
     case 'choice': {
       const fields = value as Record<string, unknown>;
-      // tshark does not show an empty string of bits.
+      // tshark omits an empty bit string.
       const members = membersOf(shape).filter(([name]) => name in fields && (fields[name] as Bits | null)?.bitCount !== 0);
       for (const [index, [name, member]] of members.entries()) {
         const child = children[index];
@@ -138,12 +138,12 @@ function difference(type: Type, value: unknown, field: Field): string | undefine
 const draw: Draw = {
   rng: createRng(691),
   allows: (name, type) => type.shape.kind !== 'opaque' && type !== Signed && name !== 'cryptoSignedToken',
-  // tshark looks into what is only bytes to these tables.
+  // tshark decodes these fields, although our tables treat them as plain bytes.
   given(name, { shape }) {
     if (name === 'fastStart') return [hex('00 0064 06 04 0100')];
     if (name === 'h245Control' || name === 'parallelH245Control') return [hex('0900 07')];
     if (name === 'returnedFunction') return hex('0900 07');
-    // Zeros are the smallest value of nearly any type.
+    // All zeros encodes the smallest value of almost any type.
     return shape.kind === 'opaque' ? new Uint8Array(40) : undefined;
   },
 };
@@ -167,11 +167,11 @@ function differences(dissector: string, type: Type): string[] {
 }
 
 describe.skipIf(tshark.isMissing)(tshark.title('tshark'), { timeout: 300_000 }, () => {
-  it('reads call signalling as we mean it', () => expect(differences('h323ui', H323UserInformation)).toEqual([]));
-  it('reads RAS as we mean it', () => expect(differences('h225.ras', RasMessage)).toEqual([]));
-  it('reads H.245 as we mean it', () => expect(differences('h245dg', MultimediaSystemControlMessage)).toEqual([]));
+  it('decodes our call signaling identically', () => expect(differences('h323ui', H323UserInformation)).toEqual([]));
+  it('decodes our RAS identically', () => expect(differences('h225.ras', RasMessage)).toEqual([]));
+  it('decodes our H.245 identically', () => expect(differences('h245dg', MultimediaSystemControlMessage)).toEqual([]));
 
-  it('shows up a range that is wrong by one, though nothing is malformed', () => {
+  it('reveals a range that is off by one, although no packet is malformed', () => {
     const wrong = sequence({ requestSeqNum: integer(0, 65_534) }, {});
     const root = membersOf(RasMessage.shape)
       .slice(0, 25)
@@ -179,7 +179,7 @@ describe.skipIf(tshark.isMissing)(tshark.title('tshark'), { timeout: 300_000 }, 
     expect(differences('h225.ras', choice(Object.fromEntries(root), {}))[0]).toMatch(/requestSeqNum: \d+ is read as \d+/);
   });
 
-  it('reads the elements of Q.931 as we mean them', () => {
+  it('decodes our Q.931 information elements identically', () => {
     const message = encodeQ931({
       type: Q931_TYPE.setup,
       callReference: 0x1234,

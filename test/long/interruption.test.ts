@@ -1,6 +1,6 @@
-// Spot machines that are taken back: what the two vendors' metadata services say, as their documents have it, and a run
-// of three nodes of which one is told to go. It hands its shards over and leaves before the machine would; the run
-// passes, under a policy that no loss would survive.
+// Tests spot interruption notices against a local mock of the AWS and GCE metadata services, modeled on their
+// documentation. In a three-node run, the interrupted node must hand over its shards and leave before the deadline, so
+// that the run passes under `--on-node-loss fail`.
 
 import { spawn } from 'node:child_process';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
@@ -13,7 +13,7 @@ import { createSwarmKit, PATIENCE_MS, type SwarmKit } from '../support/swarm-kit
 import { until } from '../support/until.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
-/** Both services on one port. `notice`: what is answered to whoever asks whether the machine goes. */
+/** Mocks both metadata services on one port. `notice` is the response to an interruption query. */
 let service: { server: Server; url: string; host: string; notice: string | null; isBroken: boolean; asked: string[] };
 
 function answer(request: IncomingMessage): [number, string] {
@@ -59,9 +59,9 @@ function watch(vendor: NoticeVendor, environment: Readonly<Record<string, string
     },
     onNotice: (notice) => notices.push(notice),
   });
-  /** Waits until the watcher waits, and lets it look again. */
+  /** Waits until the watcher is idle, then triggers its next poll. */
   const again = async (): Promise<void> => {
-    await until('it waits for its next look', () => turns.length > 0);
+    await until('the watcher waits for its next poll', () => turns.length > 0);
     turns.shift()?.();
   };
   return { notices, again, stop, turns };
@@ -72,23 +72,23 @@ describe('a notice', () => {
     [
       'aws',
       '{"action": "terminate", "time": "2027-01-15T08:01:50Z"}',
-      { reason: 'AWS takes this spot machine back (terminate)', leftMs: 110_000 },
+      { reason: 'AWS is reclaiming this spot instance (terminate)', leftMs: 110_000 },
     ],
-    ['gce', 'TRUE', { reason: 'Google takes this spot machine back', leftMs: 30_000 }],
-  ])('of %s is heard, once', async (vendor, text, notice) => {
+    ['gce', 'TRUE', { reason: 'Google is reclaiming this spot instance', leftMs: 30_000 }],
+  ])('from %s is reported once', async (vendor, text, notice) => {
     const watched = watch(vendor, { AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url, GCE_METADATA_HOST: service.host });
     await watched.again();
     await watched.again();
-    await until('the second look is over', () => watched.turns.length > 0);
+    await until('the second poll has finished', () => watched.turns.length > 0);
     expect(watched.notices).toEqual([]);
     service.notice = text;
     await watched.again();
-    await until('it was heard', () => watched.notices.length > 0);
+    await until('the notice is reported', () => watched.notices.length > 0);
     expect(watched.notices).toEqual([notice]);
     expect(watched.turns).toEqual([]);
   });
 
-  it.each<NoticeVendor>(['aws', 'gce'])('is none when the service of %s is broken or away', async (vendor) => {
+  it.each<NoticeVendor>(['aws', 'gce'])('is not reported when the %s service fails or is unreachable', async (vendor) => {
     service.isBroken = true;
     const broken = watch(vendor, { AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url, GCE_METADATA_HOST: service.host });
     await broken.again();
@@ -108,7 +108,7 @@ describe('a run', () => {
   }, PATIENCE_MS);
   afterAll(() => kit.close());
 
-  it('goes on without the machine that is taken back', { timeout: PATIENCE_MS * 2 }, async () => {
+  it('continues without a reclaimed instance', { timeout: PATIENCE_MS * 2 }, async () => {
     const file = kit.scenario('reclaimed', { holdS: 18 });
     const data = join(kit.folder, 'seed');
     const seed = kit.start(
@@ -124,7 +124,7 @@ describe('a run', () => {
       '--json',
       '--quiet',
     );
-    await until('there is a ticket', () => seed.out().includes('\n'), PATIENCE_MS);
+    await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
     const ticket = seed.out().split('\n')[0] ?? '';
     const joined = (name: string, ...flags: string[]): Promise<number> => {
       const args = [
@@ -140,7 +140,7 @@ describe('a run', () => {
         '1',
         ...flags,
       ];
-      // The kit's own `start` has no environment.
+      // The harness's `start` does not accept environment variables.
       const child = spawn(process.execPath, [join(kit.dist, 'quilt-swarm.mjs'), ...args], {
         cwd: kit.folder,
         env: { ...process.env, AWS_EC2_METADATA_SERVICE_ENDPOINT: service.url },
@@ -149,19 +149,24 @@ describe('a run', () => {
       return new Promise((done) => child.once('close', (code) => done(code ?? -1)));
     };
     const [spot, ...others] = [joined('spot', '--watch-notice', 'aws'), joined('one'), joined('two')];
-    const before = await kit.untilStatus(data, 'all load is on', ({ board }) => board.endpointsActive === 12, true);
+    const before = await kit.untilStatus(data, 'the full load is running', ({ board }) => board.endpointsActive === 12, true);
     const shards = before.nodes.find(({ name }) => name === 'spot')?.shards ?? 0;
     expect(shards).toBeGreaterThan(0);
     service.notice = '{"action": "terminate", "time": "2040-01-15T08:01:50Z"}';
     expect(await spot).toBe(105);
-    await kit.untilStatus(data, 'the others carry all of it', ({ board }) => board.endpointsActive === 12 && board.nodesLive === 2, true);
+    await kit.untilStatus(
+      data,
+      'the other nodes run the full load',
+      ({ board }) => board.endpointsActive === 12 && board.nodesLive === 2,
+      true,
+    );
     expectPassed(await seed.ended, seed.out(), seed.err());
     await Promise.all(others);
     const summary = JSON.parse(seed.out().slice(ticket.length)) as Summary;
     expect(summary.run.end).toBe('completed');
     expect(summary.nodes.find(({ name }) => name === 'spot')).toMatchObject({ state: 'left' });
     expect(summary.events.map(({ text }) => text)).toContainEqual(
-      `spot is leaving and releases ${shards} shard${shards === 1 ? '' : 's'}: AWS takes this spot machine back (terminate)`,
+      `spot is leaving and releases ${shards} shard${shards === 1 ? '' : 's'}: AWS is reclaiming this spot instance (terminate)`,
     );
     expect(summary.integrity.gaps).toEqual([]);
   });

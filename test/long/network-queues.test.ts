@@ -1,4 +1,4 @@
-// Bandwidth and delay as the far end measures them, within 5 % of what was asked for.
+// Tests that bandwidth and delay, measured at the receiver, are within 5% of the configured values.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { faultType as bandwidth } from '../../node/faults/bandwidth.ts';

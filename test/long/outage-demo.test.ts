@@ -1,4 +1,5 @@
-// `npm run demo:outage` as a person runs it: to its end, interrupted under a fault, and on a machine that cannot.
+// Runs `npm run demo:outage` as a user would: to completion, interrupted during a fault, and on a machine without the
+// prerequisites.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -27,7 +28,7 @@ function startDemo(environment: Record<string, string> = {}) {
   return demo;
 }
 
-/** A namespace of the lab ends with its last process, and each of these has inherited the folder. */
+/** A lab namespace is destroyed with its last process, and every such process inherits the folder as TMPDIR. */
 function isAllGone(folder: string): boolean {
   return readdirSync('/proc').every((pid) => {
     try {
@@ -38,8 +39,8 @@ function isAllGone(folder: string): boolean {
   });
 }
 
-describe.skipIf(need.isMissing)(need.title('the demo of an outage'), { timeout: 300_000 }, () => {
-  it('ends with what the store and the zone did to callers', async () => {
+describe.skipIf(need.isMissing)(need.title('the outage demo'), { timeout: 300_000 }, () => {
+  it('reports the impact of the store and zone outages on callers', async () => {
     const demo = startDemo();
     const [exitCode] = await demo.ended;
     const report = readdirSync(demo.folder).find((name) => name.endsWith('-report')) ?? '';
@@ -47,20 +48,20 @@ describe.skipIf(need.isMissing)(need.title('the demo of an outage'), { timeout: 
     expect(demo.text).toContain('no rule is left on either host');
     expect(demo.text).toMatch(/ affected .*visitors/);
     expect(demo.text.slice(-800)).toMatch(/store-gone .* 0 of 20 .*\n +zone-gone .* 10 of 20 +10 /);
-    await until('its processes are gone', () => isAllGone(demo.folder));
+    await until('its processes have exited', () => isAllGone(demo.folder));
   });
 
-  it('leaves nothing at Ctrl-C', async () => {
+  it('cleans up after Ctrl-C', async () => {
     const demo = startDemo();
-    await until('the store is missed', () => demo.text.includes('status-503'), 200_000);
+    await until('the store outage causes errors', () => demo.text.includes('status-503'), 200_000);
     expect(isAllGone(demo.folder)).toBe(false);
     process.kill(-demo.pid, 'SIGINT');
     await demo.ended;
-    await until('its processes are gone', () => isAllGone(demo.folder));
+    await until('its processes have exited', () => isAllGone(demo.folder));
     expect(readdirSync(demo.folder).filter((name) => name.startsWith('quilt-bench'))).toEqual([]);
   });
 
-  it('says what it needs', async () => {
+  it('lists missing prerequisites', async () => {
     const demo = startDemo({ PATH: '/nowhere' });
     expect(await demo.ended).toEqual([EXIT.badConfiguration, null]);
     expect(demo.text).toContain('nft (install nftables)');

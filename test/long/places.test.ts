@@ -1,5 +1,5 @@
-// Nodes of several regions and vendors as real processes: groups run where the scenario says, results are broken down
-// by where load came from, and what fits nowhere is said before the start.
+// Tests nodes in several regions and providers as real processes. Groups run where their constraints allow, results are
+// broken down by location, and unsatisfiable constraints are reported before the start.
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ beforeAll(async () => {
 }, PATIENCE_MS);
 afterEach(async () => {
   for (const line of kit.processes()) process.kill(Number(line.split(' ')[0]), 'SIGKILL');
-  await until('nothing runs any more', () => kit.processes().length === 0);
+  await until('all processes have exited', () => kit.processes().length === 0);
 });
 afterAll(() => kit.close());
 
@@ -41,11 +41,11 @@ interface Member {
   readonly labels: readonly string[];
 }
 
-/** A seed with the scenario and its nodes, each in a folder of its name. */
+/** Starts a seed with the scenario and its nodes, each in a folder named after it. */
 async function swarmOf(name: string, scenario: string, members: readonly Member[]): Promise<{ seed: Ran; nodes: Ran[] }> {
   const data = ['--data', join(kit.folder, `${name}-seed`), '--listen', '/ip4/127.0.0.1/tcp/0'];
   const seed = kit.start('seed', '--expect-nodes', String(members.length), '--scenario', scenario, '--json', ...data);
-  await until('there is a ticket', () => seed.out().includes('\n'), PATIENCE_MS);
+  await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
   const ticket = seed.out().trim();
   const nodes = members.map(({ name: node, labels }) => {
     const own = ['--data', join(kit.folder, `${name}-${node}`), '--label', `name=${node}`, '--cores', '1'];
@@ -57,8 +57,8 @@ async function swarmOf(name: string, scenario: string, members: readonly Member[
 
 const summaryOf = (seed: Ran): Summary => JSON.parse(seed.out().trim().split('\n').at(-1) ?? '') as Summary;
 
-describe('regions and vendors', () => {
-  it('constrain groups, and results add up by each of them', { timeout: PATIENCE_MS * 2 }, async () => {
+describe('regions and providers', () => {
+  it('constrain groups, and the results of each breakdown add up to the total', { timeout: PATIENCE_MS * 2 }, async () => {
     const scenario = placedScenario('placed', [
       group('eastern', 6, 'region: eu'),
       group('googlers', 4, 'vendor: gce'),
@@ -113,7 +113,7 @@ describe('regions and vendors', () => {
     expect((await kit.run('report', folder, '--summary-mode', 'full')).out()).toMatch(/LOCATIONS[\s\S]*vendor +gce [\s\S]*region +eu /);
   });
 
-  it('that nobody has are said before the start', { timeout: PATIENCE_MS }, async () => {
+  it('that no node has are reported before the start', { timeout: PATIENCE_MS }, async () => {
     const { code, out } = await kit.run('run', placedScenario('nowhere', [group('far', 2, 'region: ap')]), '--nodes', '2');
     expect(code).toBe(113);
     expect(out()).toContain('never started');

@@ -1,5 +1,5 @@
-// A real Prometheus takes what nodes send (--out prometheus-rw) and scrapes them (--metrics-listen): what it has
-// afterwards adds up to the summary.
+// Tests remote write (--out prometheus-rw) and scraping (--metrics-listen) with a real Prometheus. The stored totals
+// must match the summary.
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ describe.skipIf(prometheus.isMissing)(prometheus.title('a real Prometheus'), () 
     await kit.close();
   });
 
-  it('has what the summary counts, pushed and scraped', { timeout: PATIENCE_MS }, async () => {
+  it('matches the summary through remote write, and scrapes the nodes', { timeout: PATIENCE_MS }, async () => {
     const scenario = kit.scenario('peer', { holdS: 8 });
     const ran = kit.start('run', scenario, '-n', '2', '--json', '--metrics-listen', '0', '--out', `prometheus-rw=${peer.writeUrl}`);
     await until('the run has a folder', () => existsSync(join(kit.folder, 'runs')), PATIENCE_MS);
@@ -34,10 +34,10 @@ describe.skipIf(prometheus.isMissing)(prometheus.title('a real Prometheus'), () 
       const said = [ran.err(), ...outputs.map((path) => (existsSync(path) ? readFileSync(path, 'utf8') : ''))];
       return said.flatMap((text) => /metrics at http:\/\/([^/]+)/.exec(text)?.[1] ?? []);
     };
-    await until('all three nodes say where their metrics are', () => places().length === 3, PATIENCE_MS);
+    await until('all three nodes print their metrics address', () => places().length === 3, PATIENCE_MS);
     peer.scrape(places());
     const statusOf = (): string => seedFolder(kit.runFolder());
-    await kit.untilStatus(statusOf(), 'all load is on', ({ board }) => board.endpointsActive === 12, true);
+    await kit.untilStatus(statusOf(), 'the full load is running', ({ board }) => board.endpointsActive === 12, true);
     await until(
       'the run is scraped',
       async () => (await peer.query('quilt_run_endpoints_planned{job="scraped"}'))[0]?.value === 12,
@@ -55,7 +55,7 @@ describe.skipIf(prometheus.isMissing)(prometheus.title('a real Prometheus'), () 
       (values('http_req_duration') as { count?: number } | undefined)?.count,
     );
     expect(await peer.query('max_over_time(quilt_run_threshold_met{job="quilt-swarm"}[5m])')).toMatchObject([{ value: 1 }]);
-    // Who went is not drawn on as a flat line: the last sample says that the series ended.
+    // The last sample is a staleness marker, so a finished series is not drawn as a flat line.
     expect(await peer.query('quilt_http_reqs_total{job="quilt-swarm"}')).toEqual([]);
     expect(peer.output()).not.toMatch(/level=(warn|error)/);
   });

@@ -1,4 +1,4 @@
-// The size of a page on which there is more of every kind of chart than it shows.
+// Tests the size of a report page when every kind of chart has more data than the page displays.
 
 import { expect, it } from 'vitest';
 import { reportPage } from '../../node/report/page/report-page.ts';

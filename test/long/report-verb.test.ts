@@ -18,22 +18,22 @@ afterEach(() => rmSync(cwd, { recursive: true, force: true }));
 const report = (...words: string[]) => spawnSync(process.execPath, [entry, 'report', ...words], { cwd, encoding: 'utf8' });
 const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
 
-it('writes the page into the run folder, with its marks', () => {
+it('writes the page into the run folder, with its annotations', () => {
   expect(report('run', '--mark', '3s=build <412>')).toMatchObject({ status: 0, stderr: 'written: run/report.html\n' });
   expect(read('run/report.html')).toMatch(/build &[#\w]+;412/);
 });
 
-it('writes it here when the folder does not take it', () => {
+it('writes the page to the working directory when the run folder is not writable', () => {
   mkdirSync(join(cwd, 'run/report.html'));
   expect(report('run')).toMatchObject({ status: 0, stderr: 'written: report.html\n' });
 });
 
-it('writes only what was asked for beside --json', () => {
+it('writes only the requested outputs with --json', () => {
   const { stdout } = report('dir:evidence', '--json', '--out', 'json=analysis.json');
   expect(JSON.parse(read('analysis.json'))).toMatchObject({ analysisVersion: 1, summary: JSON.parse(stdout) });
   expect(existsSync(join(cwd, 'report.html'))).toBe(false);
 });
 
-it.each(['--out=pdf=x', '--out=csv=nowhere/x', '--mark=14:05=v2'])('refuses %s before it reads', (flag) => {
+it.each(['--out=pdf=x', '--out=csv=nowhere/x', '--mark=14:05=v2'])('rejects %s before reading the run', (flag) => {
   expect(report('run', flag)).toMatchObject({ status: EXIT.badConfiguration, stdout: '' });
 });

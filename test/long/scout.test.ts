@@ -1,4 +1,5 @@
-// The built scout in a real swarm: its series reach thresholds and summary, and none joins from a host that is broken.
+// Tests the built Scout in a real swarm. Its metrics must reach the thresholds and the summary, and it must not join
+// from a host with unhealed faults.
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +19,7 @@ beforeAll(async () => {
 }, PATIENCE_MS);
 afterAll(() => kit.close());
 
-it('measures for thresholds and the summary, and leaves with the run', { timeout: PATIENCE_MS }, async () => {
+it('collects metrics for thresholds and the summary, and exits with the run', { timeout: PATIENCE_MS }, async () => {
   const scenario = kit.scenario('watched', { holdS: 3, threshold: "rate<0.01\n  'host_memory_available{role:media}': med>1MB" });
   const { code, out, err } = await kit.run('run', scenario, '--scout', 'scout.yaml', '--json');
   expectPassed(code, out(), err());
@@ -28,11 +29,11 @@ it('measures for thresholds and the summary, and leaves with the run', { timeout
   const history = new History();
   history.apply({ type: 'timeline', isWhole: true, timeline, heat: [] });
   expect(hostCharts(history, ALL).find(({ title }) => title === 'Memory')?.lines).toMatchObject([{ label: 'one' }]);
-  expect(readFileSync(join(kit.runFolder(), 'nodes', 'scout-1', 'output.log'), 'utf8')).toContain('it only watches');
+  expect(readFileSync(join(kit.runFolder(), 'nodes', 'scout-1', 'output.log'), 'utf8')).toContain('monitoring only');
   expect(kit.processes()).toEqual([]);
 });
 
-it('doctor says what is measured and what is allowed', { timeout: PATIENCE_MS }, async () => {
+it('doctor lists the collected metrics and the allowed faults', { timeout: PATIENCE_MS }, async () => {
   const { code, out } = await kit.run('doctor', '--scout', 'scout.yaml');
   expect(out()).toMatch(/^ok +processor.*^denied +pause/ms);
   expect(code).toBe(0);
@@ -42,7 +43,7 @@ it('does not join while a fault of an earlier run cannot be healed', { timeout: 
   mkdirSync(join(kit.folder, 'journal'), { mode: 0o700, recursive: true });
   writeFileSync(join(kit.folder, 'journal', `quilt_0123456789ab.${bootId()}.0.0.json`), 'damaged');
   const { code, err } = await kit.run('run', kit.scenario('broken', { holdS: 3 }), '--scout', 'scout.yaml');
-  expect(err()).toContain('still broken');
+  expect(err()).toContain('this host has unhealed faults');
   expect(code).toBe(114);
   expect(kit.processes()).toEqual([]);
 });

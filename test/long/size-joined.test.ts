@@ -1,4 +1,5 @@
-// `size --expect-nodes` through the built program: nodes join by its ticket, carry the search, and end with it.
+// Tests `size --expect-nodes` with the built program. Nodes join with its ticket, generate the load for the search, and
+// exit with it.
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -28,7 +29,7 @@ it('searches on the nodes that join, and leaves nothing behind', SLOW, async () 
   const code = await size.ended;
   const sizing = JSON.parse(line(1)) as Sizing;
   expect(sizing.steps[0]?.load).toBe(8);
-  // The search ends its run by stopping it. Apart from that, the run may only have met a busy machine.
+  // The search ends by stopping its run. The only other acceptable finding is an overloaded generator.
   exitCodeFor(summaryIn(kit.runFolder()), EXIT.stoppedByOperator, ['stopped'], size.err());
   if (sizing.limit?.outcome === 'generator') expect(code, size.err()).toBe(EXIT.generatorOverloaded);
   else expect([code, sizing.carries?.load], size.err()).toEqual([EXIT.pass, 16]);
@@ -36,10 +37,10 @@ it('searches on the nodes that join, and leaves nothing behind', SLOW, async () 
   expect(written('size.json')).toEqual(sizing);
   expect((written('summary.json') as Summary).nodes.filter(({ started }) => (started ?? 0) > 0)).toHaveLength(2);
   for (const node of nodes) expect(await node.ended).toBe(EXIT.stoppedByOperator);
-  await until('every process to be gone', () => kit.processes().length === 0, PATIENCE_MS);
+  await until('every process to exit', () => kit.processes().length === 0, PATIENCE_MS);
 });
 
-it('gives up when nobody comes', SLOW, async () => {
+it('gives up when no node joins', SLOW, async () => {
   const { size, line } = await startSearch('--join-within', '2s');
   expect(await size.ended, size.err()).toBe(EXIT.capacityNeverReached);
   expect(JSON.parse(line(1))).toMatchObject({ ending: 'swarm-failed', carries: null, steps: [] });

@@ -1,4 +1,4 @@
-// What a search for capacity makes of real scenarios before anything starts, and the machines that it names after.
+// Tests how a capacity search prepares real scenarios, and which instances it recommends afterward.
 
 import { expect, it } from 'vitest';
 import type { Extras } from '../../node/commands/parts/extras.ts';
@@ -19,7 +19,7 @@ const prepare = (name: string, flags: Partial<SearchFlags> = {}, nodes?: number)
   );
 
 it.each(['demo', 'churn', 'spike', 'webinar', 'rush-hour', 'outage-day', 'soak'])(
-  'holds %s level, and finds machines for it',
+  'holds the load of %s constant and recommends instances for it',
   async (name) => {
     const search = await prepare(name);
     if (!search.ok) throw new Error(JSON.stringify(search.problems));
@@ -34,7 +34,7 @@ it.each(['demo', 'churn', 'spike', 'webinar', 'rush-hour', 'outage-day', 'soak']
   },
 );
 
-it('gives each type its measured share', async () => {
+it('assigns each type its measured fraction of the cores', async () => {
   const search = await prepare('smoke');
   if (!search.ok) throw new Error(JSON.stringify(search.problems));
   const shares = new Map(Object.entries({ http: { value: 0.25, low: 0.2, high: 0.3 }, websocket: { value: 0.75, low: 0.7, high: 0.8 } }));
@@ -42,13 +42,13 @@ it('gives each type its measured share', async () => {
   expect(Object.fromEntries(size!.types.map(({ type, cores }) => [type, cores]))).toEqual({ http: 2.5, websocket: 7.5 });
 });
 
-it('cuts the first load finely enough for all nodes, or says that it cannot', async () => {
+it('splits the first step into enough shards for all nodes, or reports that it cannot', async () => {
   const search = await prepare('churn', { upTo: 3200 }, 100);
   expect(search.ok && search.value.run.plan.shards.length).toBeGreaterThan(100);
   expect(await prepare('churn', {}, 100)).toMatchObject({ problems: [{ message: expect.stringContaining('100 nodes') }] });
 });
 
-it('names all that is wrong with the flags at once', async () => {
-  const problems = ['--from 500.5 does not go with --up-to 320', 'this load is counted in users', '--hold is 1s'];
+it('reports all invalid flags together', async () => {
+  const problems = ['--from 500.5 is out of range for --up-to 320', 'this load is counted in users', '--hold is 1s'];
   expect(await prepare('demo', { from: 500.5, hold: 1000 })).toMatchObject({ problems: problems.map((message) => ({ message })) });
 });

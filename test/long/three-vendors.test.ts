@@ -1,6 +1,7 @@
-// One swarm over three vendors, one of them behind a NAT that lets nothing in, with seeds at two; then the vendor of
-// the first seed and coordinator goes, all at once, and the run goes on: a seed elsewhere takes over, the load moves,
-// and the machines behind the NAT stay in. Real processes in network namespaces.
+// Runs one swarm of real processes across three providers, simulated with network namespaces. Two providers have a
+// seed, and the third is behind a NAT that blocks inbound connections. The provider of the first seed and coordinator
+// then fails completely. The other seed must take over, the load must be reassigned, and the nodes behind the NAT must
+// stay in the swarm.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
@@ -24,7 +25,7 @@ interface Machine {
   readonly ended: Promise<number>;
 }
 
-describe.skipIf(need.isMissing)(need.title('three vendors'), () => {
+describe.skipIf(need.isMissing)(need.title('three providers'), () => {
   let kit: SwarmKit;
   let lab: VendorLab;
   let machines: Machine[];
@@ -43,7 +44,7 @@ describe.skipIf(need.isMissing)(need.title('three vendors'), () => {
     await kit.close();
   });
 
-  /** `ip netns exec` becomes the program itself, so that its pid is the program's. */
+  /** `ip netns exec` replaces itself with the program, so the child's PID is the program's. */
   function start(name: string, vendor: Vendor, ...words: string[]): Machine {
     const folder = join(kit.folder, name);
     mkdirSync(folder, { recursive: true });
@@ -65,32 +66,32 @@ describe.skipIf(need.isMissing)(need.title('three vendors'), () => {
     return start(name, vendor, 'join', ticket, ...reach, '--cores', '1', '--workers', '1', ...flags);
   };
 
-  it('lose one with its seed, and the run goes on', { timeout: 180_000 + PATIENCE_MS * 2 }, async () => {
+  it('the run continues after losing one provider and its seed', { timeout: 180_000 + PATIENCE_MS * 2 }, async () => {
     const [program = '', ...before] = onRouter();
     const target = ['-e', `require('node:http').createServer((_, answer) => answer.end('x')).listen(8080, '${lab.routerAddress}')`];
     others.push(spawn(program, [...before, process.execPath, ...target], { stdio: 'ignore' }));
-    // A slow election lets the leases lapse and stops all load for up to 15 s, which must stay below a tenth of the run.
+    // A slow election lets the leases expire and stops all load for up to 15 s, which must stay below a tenth of the run.
     const file = kit.scenario('vendors', { endpoints: 24, holdS: 180, url: `http://${lab.routerAddress}:8080` });
 
     const listen = ['--listen', `/ip4/${lab.addressOf('alder')}/tcp/${PORT}`];
     const policies = ['--on-node-loss', 'reassign', '--on-coordinator-loss', 'reelect'];
     const counts = ['--expect-nodes', String(LOAD_NODES), '--seeds', '2'];
     const seed = start('seed', 'alder', 'seed', ...counts, ...listen, ...policies, '--scenario', file, '--quiet');
-    await until('there is a ticket', () => seed.out().includes('\n'), PATIENCE_MS);
+    await until('the ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
     const ticket = seed.out().split('\n')[0] ?? '';
     const second = joinAt('second', 'birch', ticket, '--as-seed');
     joinAt('alder-1', 'alder', ticket);
     const birch = [joinAt('birch-1', 'birch', ticket)];
     const cedar = [joinAt('cedar-1', 'cedar', ticket), joinAt('cedar-2', 'cedar', ticket)];
 
-    const full = await kit.untilStatus(second.folder, 'all load is on', ({ board }) => board.endpointsActive === 24, true);
+    const full = await kit.untilStatus(second.folder, 'the full load is running', ({ board }) => board.endpointsActive === 24, true);
     expect(full.board).toMatchObject({ nodesLive: LOAD_NODES });
     expect(full.nodes.filter(({ labels }) => labels.vendor === 'cedar').every(({ shards }) => shards > 0)).toBe(true);
 
     for (const { vendor, child } of machines) if (vendor === 'alder') child.kill('SIGKILL');
     const after = await kit.untilStatus(
       second.folder,
-      'the rest carries all of the load',
+      'the remaining nodes run the full load',
       ({ board }) => board.nodesLive === LOAD_NODES - 1 && board.endpointsActive === 24 && board.coordinator !== null,
       true,
     );

@@ -1,5 +1,6 @@
-// Chromium as the judge of the whole stack: it decodes what we send, follows our feedback, and says of its own video what we
-// say of it. It runs as the endpoint type `browser`, whose figures are so held against the raw ones too.
+// Validates the whole WebRTC stack against Chromium, which must decode our media, follow our feedback, and report the
+// same statistics for its video as we do. Chromium runs as the `browser` endpoint type, so that type's metrics are also
+// checked against the raw statistics.
 
 import { describe, expect, it } from 'vitest';
 import { needsChromiumInOwnNetwork, OWN_ADDRESS, runInOwnNetwork } from '../support/own-network.ts';
@@ -14,7 +15,7 @@ const call = (init: CallInit): Promise<CallResult> =>
 const between = (least: number, most = Number.POSITIVE_INFINITY): unknown =>
   expect.toSatisfy((value) => value >= least && value <= most, `${least} to ${most}`);
 
-/** Where Chromium's estimate stays without feedback. */
+/** Chromium's initial bandwidth estimate, which does not rise without feedback. */
 const START_BPS = 300_000;
 
 describe.skipIf(need.isMissing)(need.title('a call with Chromium'), { timeout: 120_000 }, () => {
@@ -43,7 +44,7 @@ describe.skipIf(need.isMissing)(need.title('a call with Chromium'), { timeout: 1
       'candidate-pair': { availableOutgoingBitrate: between(1.3 * START_BPS) },
     });
     const sentPerSecond = sent.framesSent! / stats['media-source audio']!.totalSamplesDuration!;
-    // On a busy machine Chromium itself stands still now and then.
+    // On a busy machine, Chromium itself freezes occasionally.
     const flawless = { 'lost{media:video}': 0, 'lost{media:audio}': 0, frozen: between(0, 0.15), mos: between(4) };
     expect
       .soft(ours)
@@ -53,7 +54,7 @@ describe.skipIf(need.isMissing)(need.title('a call with Chromium'), { timeout: 1
       .toMatchObject({ ...flawless, frame_height: 360, frame_rate: between(24, 34), 'paths{kind:host}': 1, join: between(1) });
   });
 
-  it.skipIf(nft.isMissing)(nft.title('both see one packet in twenty lost, and get it again'), async () => {
+  it.skipIf(nft.isMissing)(nft.title('both sides detect and repair the loss of one packet in twenty'), async () => {
     const { ours, browser, troubles } = await call({ codec: 'VP8', offerer: 'we', isLayered: false, dropsEvery: 20 });
     expect(troubles).toEqual([]);
     const repaired = {
@@ -66,7 +67,7 @@ describe.skipIf(need.isMissing)(need.title('a call with Chromium'), { timeout: 1
     expect({ ours, browser }).toMatchObject({ ours: repaired, browser: repaired });
   });
 
-  it('does not come about with a media address outside the targets, which is named', async () => {
+  it('fails for a media address outside the targets, and reports the address', async () => {
     const { ours, troubles, strayCount } = await call({ codec: 'VP8', offerer: 'chromium', isLayered: false, isUnlisted: true });
     expect(troubles).toEqual([expect.stringMatching(`^target-refused: .*${OWN_ADDRESS}`)]);
     expect([ours.ice, strayCount]).toEqual([undefined, 0]);

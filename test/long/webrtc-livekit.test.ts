@@ -1,5 +1,5 @@
-// LiveKit's own client and ours in one room of the stand-in: each gets the other's media and messages, and both say the
-// same to the server. The real one is in a network of its own.
+// Joins LiveKit's official client and ours to one room on the mock server. Each must receive the other's media and
+// messages, and both must send the same kinds of requests. The official client runs in its own network namespace.
 
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
@@ -13,7 +13,7 @@ import { startCrowd } from '../support/webrtc-crowd.ts';
 
 const need = needsCable();
 
-it.skipIf(need.isMissing)(need.title("meets LiveKit's own client"), async () => {
+it.skipIf(need.isMissing)(need.title("interoperates with LiveKit's official client"), async () => {
   const cable = await layCable();
   const room = new LivekitRoom(cable.ownHost, cable.host);
   await room.listen();
@@ -40,7 +40,7 @@ it.skipIf(need.isMissing)(need.title("meets LiveKit's own client"), async () => 
   await crowd.leavesWell();
 });
 
-it('tells of the one track that is never offered, while the others come', async () => {
+it('reports a track that is never offered while the other tracks arrive', async () => {
   const room = new LivekitRoom('127.0.0.1');
   await room.listen();
   onTestFinished(() => room.close());

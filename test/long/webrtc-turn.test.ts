@@ -1,4 +1,5 @@
-// Relays outlive what coturn grants, here seconds: allocation, channel, permission and nonce. And a server that goes.
+// Tests that relays outlive coturn's allocation, channel, permission and nonce lifetimes, which are set to a few
+// seconds, and that the loss of the server is detected.
 
 import { expect, it, onTestFinished } from 'vitest';
 import { connect, exchange, LinkLab } from '../support/link-lab.ts';
@@ -7,7 +8,7 @@ import { startCoturn, TURN_USER } from '../support/peers/coturn.ts';
 
 const need = needs('turnserver');
 
-it.skipIf(need.isMissing)(need.title('relays are refreshed, and missed when the server has gone'), { timeout: 90_000 }, async () => {
+it.skipIf(need.isMissing)(need.title('relays are refreshed, and fail when the server stops'), { timeout: 90_000 }, async () => {
   const coturn = await startCoturn('--max-allocate-lifetime=6', '--channel-lifetime=6', '--permission-lifetime=6', '--stale-nonce=4');
   const lab = new LinkLab();
   onTestFinished(() => coturn.stop().then(() => lab.close()));

@@ -1,5 +1,5 @@
-// assign.ts: every shard that has room somewhere has exactly one owner that may run it, nobody is overfilled, and a
-// change of the roster moves no more than it has to (P3, P4).
+// Property tests for assign.ts (P3, P4). Every shard that fits has exactly one eligible owner, no node exceeds its
+// capacity, and a roster change moves as few shards as possible.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -24,7 +24,7 @@ function expectSound(world: Plan, nodes: readonly RosterMember[], assignment: As
   const byId = new Map(nodes.map((member) => [member.node, member]));
   const misfits = assignment.unplaceable.map(({ shard }) => shard).sort((a, b) => a - b);
   const ownerless = world.shards.filter(({ id }) => assignment.owners[id] === null).map(({ id }) => id);
-  expect(misfits, 'a shard without owner is reported, once').toEqual(ownerless);
+  expect(misfits, 'each shard without an owner is reported once').toEqual(ownerless);
   for (const shard of world.shards) {
     const owner = assignment.owners[shard.id];
     if (owner == null) continue;
@@ -40,7 +40,7 @@ const ids = (world: Plan, wanted: (id: ShardId) => boolean): Set<ShardId> =>
   new Set(world.shards.map(({ id }) => id).filter((id) => wanted(id)));
 
 describe('assign', () => {
-  it('gives every shard that fits somewhere one owner that may run it, and never exceeds a capacity', () => {
+  it('assigns every shard that fits to one eligible owner, and never exceeds a capacity', () => {
     fc.assert(
       fc.property(plan, roster, (world, nodes) => {
         const assignment = assign(world, nodes);
@@ -70,7 +70,7 @@ describe('assign', () => {
     );
   });
 
-  it('fills nobody beyond the even share by more than one shard', () => {
+  it('exceeds the proportional load of a node by at most one shard', () => {
     const even = fc.array(fc.integer({ min: 1, max: 100 }), { minLength: 1, maxLength: 60 });
     const capacities = fc.array(fc.integer({ min: 1000, max: 8000 }), { minLength: 1, maxLength: 12 });
     fc.assert(
@@ -103,7 +103,7 @@ describe('assign', () => {
 });
 
 describe('place, when a node is lost', () => {
-  it('moves the shards of that node only, each one epoch up, and overfills nobody', () => {
+  it("moves only that node's shards, increments their epochs, and exceeds no capacity", () => {
     fc.assert(
       fc.property(plan, roster, fc.nat(), (world, nodes, pick) => {
         const lost = nodes[pick % nodes.length]?.node ?? '';
@@ -142,7 +142,7 @@ describe('place, when a node is lost', () => {
 });
 
 describe('place, when nodes join', () => {
-  it('lets a shard that stays keep its room, although a dearer one without owner wants it', () => {
+  it('does not evict a placed shard for a more expensive unplaced one', () => {
     const world = planOf([700, 600, 300].map((costMillicores, id) => shardOf(id, { costMillicores })));
     const nodes = [memberOf('a', 1000), memberOf('tiny', 10)];
     const previous: Assignment = { owners: [null, 'a', 'a'], epochs: [0, 1, 1], unplaceable: [{ shard: 0, reason: 'no room' }] };
@@ -151,7 +151,7 @@ describe('place, when nodes join', () => {
     expectSound(world, nodes, after);
   });
 
-  it('moves movable shards to joiners only, leaves all others where they are, and overfills nobody', () => {
+  it('moves only movable shards, only to joiners, and exceeds no capacity', () => {
     fc.assert(
       fc.property(plan, roster, fc.nat(), fc.integer({ min: 0, max: 60_000 }), (world, nodes, pick, fromMs) => {
         const joiners = new Set(nodes.filter((_, index) => (pick >> index) % 2 === 1).map(({ node }) => node));

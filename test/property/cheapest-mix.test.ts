@@ -1,5 +1,5 @@
-// The cheapest mix against a search that tries everything, on cases small enough for it: same cost, same verdict when
-// nothing suffices. And a solver that lies is found out.
+// Compares the cheapest instance mix with an exhaustive search on small cases. The cost and feasibility must agree, and
+// an invalid solver result must be detected.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -17,7 +17,7 @@ const offer: fc.Arbitrary<MixOffer> = fc
     market: fc.constantFrom('on-demand' as const, 'spot' as const),
     cores: fc.constantFrom(1, 2, 4),
     endpointsMax: fc.integer({ min: 0, max: 3 }),
-    // Whole cents, so that costs differ by more than a solver's tolerance or not at all.
+    // Whole cents, so that costs are either equal or differ by more than the solver's tolerance.
     usdPerMachine: fc.integer({ min: 1, max: 50 }).map((cents) => cents / 100),
     usdPerEndpoint: fc.integer({ min: 0, max: 20 }).map((cents) => cents / 100),
   })
@@ -36,7 +36,7 @@ const need: fc.Arbitrary<MixNeed> = fc.record({
   machinesMax: fc.integer({ min: 1, max: MACHINES_MAX }),
 });
 
-/** Every number of machines and endpoints of every offer; null when none will do. */
+/** Tries every instance and endpoint count for every offer. Returns the lowest cost, or null if no mix is feasible. */
 function cheapestOfAll(offers: readonly MixOffer[], wanted: MixNeed): number | null {
   let best: number | null = null;
   const parts: MixPart[] = [];
@@ -59,7 +59,7 @@ function cheapestOfAll(offers: readonly MixOffer[], wanted: MixNeed): number | n
 }
 
 describe('the cheapest mix', { timeout: 120_000 }, () => {
-  it('costs what the best of all possible mixes costs', async () => {
+  it('has the same cost as the best mix of an exhaustive search', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(offer, { minLength: 1, maxLength: 4 }), need, async (offers, wanted) => {
         const best = cheapestOfAll(offers, wanted);
@@ -88,14 +88,14 @@ describe('the cheapest mix', { timeout: 120_000 }, () => {
     usdPerEndpoint: 0.1,
   };
 
-  it('does not believe a solver', async () => {
+  it("verifies the solver's result", async () => {
     for (const values of [{ m0: 1, e0: 2 }, { m0: 2, e0: 1 }, { m0: 11, e0: 2 }, { m0: 2, e0: 11 }, { m0: -2, e0: 2 }, {}]) {
       const mix = await cheapestMix([one], plain, async () => ({ ok: true, value: new Map(Object.entries(values)) }));
       expect(mix).toMatchObject({ ok: false, problems: [{ code: 'QUILT_MIX_SOLVER' }] });
     }
   });
 
-  it('says when nothing is offered where something is needed', async () => {
+  it('reports an area that has no offers', async () => {
     const areas = [{ name: 'the west', places: ['gce:west'], cores: 1, endpoints: 0 }];
     const mix = await cheapestMix([one], { ...plain, areas }, solveIntegerProgram);
     expect(mix).toMatchObject({
@@ -106,18 +106,18 @@ describe('the cheapest mix', { timeout: 120_000 }, () => {
   });
 
   it.each([
-    ['a share of 12.5 %', { spotPercentMax: 12.5 }],
+    ['a spot limit of 12.5 %', { spotPercentMax: 12.5 }],
     ['half a core', { cores: 0.5 }],
-    ['endpoints below none', { endpoints: -1 }],
-    ['no number', { machinesMax: Number.NaN }],
-  ])('refuses %s', async (_title, changes) => {
+    ['a negative endpoint count', { endpoints: -1 }],
+    ['NaN', { machinesMax: Number.NaN }],
+  ])('rejects %s', async (_title, changes) => {
     expect(await cheapestMix([one], { ...plain, ...changes }, solveIntegerProgram)).toMatchObject({
       ok: false,
       problems: [{ code: 'QUILT_MIX_NEED' }],
     });
   });
 
-  it('takes its offers from the tables: the named places, no shared cores, spot only with a price', () => {
+  it('builds offers from the price tables: only the given regions, no shared-core types, and spot only with a price', () => {
     const init = {
       places: ['aws:eu-west-1', 'gce:us-central1'],
       runS: 3600,
@@ -134,7 +134,7 @@ describe('the cheapest mix', { timeout: 120_000 }, () => {
     expect(large?.usdPerEndpoint).toBeCloseTo(((230_000 / 8) * 3600 * 0.09) / 1e9, 12);
   });
 
-  it('fails as a value when the programme cannot be read', async () => {
+  it('returns a problem when the integer program cannot be parsed', async () => {
     expect(await solveIntegerProgram('Minim nonsense')).toMatchObject({ ok: false, problems: [{ code: 'QUILT_SOLVER_FAILED' }] });
   });
 });

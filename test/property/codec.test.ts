@@ -1,5 +1,5 @@
-// Hostile bytes: whatever is done to an entry or message, decoding gives a value or a problem, never an exception; and
-// what still decodes is what its bytes say, so that no forgery passes for the original.
+// Fuzzes the entry and message codecs. Decoding must return a value or a problem and never throw. Encodings are
+// canonical, so a modified entry cannot pass as the original.
 
 import { encode as encodeCbor } from '@ipld/dag-cbor';
 import fc from 'fast-check';
@@ -18,7 +18,7 @@ const encodedMessages = [
   ...Object.values(sampleMessages()).map(messageCodec.encodeMessage),
 ];
 
-/** Bytes with some bits flipped, a piece cut out, or something inserted. */
+/** Generates bytes with flipped bits, a deleted range, or inserted data. */
 const damaged = (originals: readonly Uint8Array[]) =>
   fc
     .tuple(
@@ -33,20 +33,20 @@ const damaged = (originals: readonly Uint8Array[]) =>
       return { original, bytes: new Uint8Array(bytes) };
     });
 
-describe('damaged entries', () => {
-  it('never throw, and never pass for signed', () => {
+describe('corrupted entries', () => {
+  it('never throw, and never have a valid signature', () => {
     fc.assert(
       fc.property(damaged(encodedEntries), ({ original, bytes }) => {
         const decoded = entryCodec.decode(bytes);
         if (!decoded.ok || Buffer.compare(original, bytes) === 0) return;
-        expect(Buffer.compare(entryCodec.encode({ ...decoded.value }), bytes), 'one spelling only').toBe(0);
+        expect(Buffer.compare(entryCodec.encode({ ...decoded.value }), bytes), 'the encoding is canonical').toBe(0);
         expect(entryCodec.isSigned(decoded.value, verifyByNode)).toBe(false);
       }),
       { numRuns: 3000 },
     );
   });
 
-  it('with every single bit of one flipped are refused or unsigned', () => {
+  it('are rejected or unsigned after any single bit flip', () => {
     const original = encodedEntries[1] ?? new Uint8Array();
     for (let bit = 0; bit < original.length * 8; bit++) {
       const bytes = new Uint8Array(original);
@@ -56,14 +56,14 @@ describe('damaged entries', () => {
     }
   });
 
-  it('cut at any byte are refused', () => {
+  it('are rejected when truncated at any byte', () => {
     for (const original of encodedEntries) {
       for (let length = 0; length < original.length; length++) expect(entryCodec.decode(original.subarray(0, length)).ok).toBe(false);
     }
   });
 });
 
-describe('damaged messages', () => {
+describe('corrupted messages', () => {
   it('never throw', () => {
     fc.assert(
       fc.property(damaged(encodedMessages), ({ bytes }) => {
@@ -75,7 +75,7 @@ describe('damaged messages', () => {
   });
 });
 
-describe('any bytes and any data', () => {
+describe('arbitrary bytes and data', () => {
   it('never throw', () => {
     const data = fc.anything({ withNullPrototype: false, withTypedArray: false, maxDepth: 4 });
     const asCbor = data.map((value) => {
@@ -121,7 +121,7 @@ describe('well-formed entries', () => {
     }),
   );
 
-  it('survive the wire, and the same draft gives the same entry', () => {
+  it('survive a round trip, and the same draft gives the same entry', () => {
     fc.assert(
       fc.property(bodies, fc.integer({ min: 2, max: 2 ** 40 }), count, ({ kind, body }, seq, lamport) => {
         const draft = { author: author.nodeId, seq, prev: 'ab'.repeat(32), lamport, kind, body } as EntryDraft;
@@ -139,7 +139,7 @@ describe('well-formed entries', () => {
 });
 
 describe('frames', () => {
-  it('come out whole and in order, however the stream was cut', () => {
+  it('are decoded intact and in order for any chunking of the stream', () => {
     fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 10 }),
@@ -162,7 +162,7 @@ describe('frames', () => {
     );
   });
 
-  it('of any bytes hold at most one frame, and stop at the first that is too large', () => {
+  it('buffer at most one frame for arbitrary bytes, and stop at the first oversized frame', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 100 })), (chunks) => {
         const decoder = createFrameDecoder(64);

@@ -16,7 +16,7 @@ interface Committee {
   readonly isMerging: boolean;
 }
 
-/** Each member learns of the committee at a time of its own. */
+/** Delivers the committee to each member at a different random time. */
 function announce(world: DeliveryWorld, { coordinator, voters, former = [], isMerging }: Committee, spreadMs = 0): void {
   const others = voters.filter((voter) => voter !== coordinator);
   for (const [index, id] of [...world.members.keys()].entries()) {
@@ -42,7 +42,7 @@ function expectComplete(world: DeliveryWorld, judge: NodeId, nodes: readonly Nod
   expect(nodes.flatMap((id) => missingAt(world.member(judge), world.member(id)).map((number) => windowKey(id, number)))).toEqual([]);
 }
 
-/** The samples that a replica counted are exactly those of the windows that it says it holds, each once. */
+/** Asserts that a replica has counted the samples of exactly the windows that it holds, each once. */
 function expectExactlyOnce({ samples, replica }: Member): void {
   const held = [...replica.held].flatMap(([node, { intervals }]) =>
     intervals.flatMap(({ first, last }) => Array.from({ length: last - first + 1 }, (_, index) => windowKey(node, first + index))),
@@ -51,7 +51,7 @@ function expectExactlyOnce({ samples, replica }: Member): void {
   expect([...samples.keys()].sort().join()).toBe(held.sort().join());
 }
 
-/** A member that repeats its own windows to every voter as first offers, and forges everything else. */
+/** Simulates a member that sends its own windows to every voter as first offers and forges the other messages. */
 function attack(world: DeliveryWorld, voters: readonly NodeId[]): void {
   const number = ++world.member('hostile').spooled;
   const forged = { node: 'n0', frame: world.frameOf('hostile', world.member('n0').spooled + 1) };
@@ -127,7 +127,7 @@ describe('under faults', () => {
     const senders = nodes.filter((id) => !lost.has(id));
     expectComplete(world, judge.id, senders);
     for (const id of senders) expect(world.member(id).sender.confirmed).toBe(world.member(id).spooled);
-    // Of a lost node, everything on a surviving disk counts, unless it was merged with a window that took another path.
+    // For a lost node, every window on a surviving disk counts, unless it was merged with a window that took another path.
     const isHeld = (node: NodeId, number: number): boolean => hasNumber(judge.replica.held.get(node) ?? { intervals: [] }, number);
     for (const group of survivors.flatMap(({ log }) => log.flatMap(({ groups }) => groups))) {
       expect(group.some(({ node, frame }) => isHeld(node, frame.number))).toBe(true);
@@ -162,7 +162,7 @@ describe.each([
     expect(nodes.map((id) => world.member(id).sender.confirmed)).toEqual(nodes.map(() => 30));
   });
 
-  it('a stalled voter is sent a bounded number of windows, and the rest follow when it wakes up', () => {
+  it('a stalled voter receives a limited number of windows, and the rest after it resumes', () => {
     const world = loaded();
     const stalled = isMerging ? 'v1' : 'v0';
     world.stall(stalled, 12_000);
@@ -186,7 +186,7 @@ it('merges a second of windows into one batch and one sync at each aggregator', 
   expect(world.totals.syncs).toBeLessThanOrEqual(3 * 2 * 10);
 });
 
-it('stops merging the windows of a member that keeps spoiling groups', () => {
+it('stops merging the windows of a member that keeps invalidating groups', () => {
   const [voters, nodes] = [names('v', 3), names('n', 8)];
   const world = new DeliveryWorld(1, [...voters, ...nodes, 'hostile']);
   announce(world, { coordinator: 'v0', voters, isMerging: true });
@@ -205,7 +205,7 @@ it('stops merging the windows of a member that keeps spoiling groups', () => {
   expect(world.refused.get('batches-of-a-non-voter')).toBe(75 * voters.length);
 });
 
-it('bounds what a flood of windows stores', () => {
+it('limits the storage that a flood of windows can use', () => {
   const world = new DeliveryWorld(1, ['v0', 'n0', 'hostile']);
   announce(world, { coordinator: 'v0', voters: ['v0'], isMerging: false });
   for (let serial = 1; serial <= 2000; serial++) {
@@ -222,7 +222,7 @@ describe('with a hostile voter', () => {
   const voters = ['v0', 'v1', 'hostile'];
   const nodes = names('n', 2);
 
-  /** The hostile voter's own process is stopped, so that only the test speaks for it. */
+  /** The hostile voter's process is stopped, so only the test sends messages on its behalf. */
   function started(isMerging: boolean): DeliveryWorld {
     const world = new DeliveryWorld(1, [...voters, ...nodes]);
     world.member('hostile').isUp = false;
@@ -252,12 +252,12 @@ describe('with a hostile voter', () => {
   });
 
   it.each<[string, string, (world: DeliveryWorld) => WindowGroup]>([
-    ['an invented window', 'hostile/1', (world) => [{ ...windowOf(world, 'hostile', null), node: 'n0' }]],
-    ['a changed window', 'hostile/1', (world) => [falsified(windowOf(world, 'n0', null))]],
-    ['a window that was entrusted to another voter', 'hostile/1', (world) => [falsified(windowOf(world, 'n0', 'v1'))]],
+    ['a fabricated window', 'hostile/1', (world) => [{ ...windowOf(world, 'hostile', null), node: 'n0' }]],
+    ['a modified window', 'hostile/1', (world) => [falsified(windowOf(world, 'n0', null))]],
+    ['a window addressed to another voter', 'hostile/1', (world) => [falsified(windowOf(world, 'n0', 'v1'))]],
     ['a signed window in a merged group', 'hostile/1', (world) => [windowOf(world, 'hostile', 'hostile'), windowOf(world, 'n0', null)]],
     ["a batch in another voter's name", 'v1/9', (world) => [falsified(windowOf(world, 'n0', 'v1'))]],
-  ])('%s is refused, and the real windows count', (_name, origin, forge) => {
+  ])('%s is rejected, and the real windows count', (_name, origin, forge) => {
     for (const isMerging of [false, true]) {
       const world = started(isMerging);
       offerLog(world, origin, [forge(world)]);
@@ -273,7 +273,7 @@ describe('with a hostile voter', () => {
   it.each([
     ['its own windows', (world: DeliveryWorld, number: number) => ({ node: 'hostile', frame: world.frameOf('hostile', number) })],
     ["copies of another node's window", (world: DeliveryWorld) => windowOf(world, 'n0', null)],
-  ])('a flood of batches with %s ends at twice the budget, and takes nothing from other nodes', (_name, make) => {
+  ])('a flood of batches with %s is capped at twice the budget and does not affect other nodes', (_name, make) => {
     const world = started(false);
     Object.assign(world, { windowBytes: 10_000, budgetBytes: 100_000 });
     const groups = Array.from({ length: 100 }, (_, index) => [make(world, index + 1)]);
@@ -288,7 +288,7 @@ describe('with a hostile voter', () => {
   });
 });
 
-it("refuses a node's windows beyond its budget, also after a restart, and stops asking for them", () => {
+it("rejects a node's windows beyond its budget, even after a restart, and stops requesting them", () => {
   const world = new DeliveryWorld(1, ['v0', 'v1', 'n0', 'large']);
   Object.assign(world, { windowBytes: 10_000, budgetBytes: 105_000 });
   announce(world, { coordinator: 'v0', voters: ['v0', 'v1'], isMerging: false });

@@ -1,4 +1,4 @@
-// P2 one floor up: equal sets of entries give equal views, whoever's entries came first.
+// Tests P2 at the level of derived state: equal sets of entries produce equal views, regardless of arrival order.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -12,7 +12,7 @@ import { entrySetDigest, viewDigest } from '../../node/core/view.ts';
 import { chains, interleave, SEED } from '../support/core-arbitraries.ts';
 import { configOf, STORY_PLAN } from '../support/story.ts';
 
-/** `every`: the picture is derived after each n-th entry, as a node that gets them in batches of that size would. */
+/** Derives the view after every `every` entries, like a node that receives them in batches of that size. */
 function fold(entries: readonly Entry[], every: number): NodeState {
   const state = createNode(configOf('zed', 1), 0);
   state.plan = STORY_PLAN;
