@@ -1,6 +1,6 @@
-// What an S3 store does when the network, the store or the operator does something wrong: each a problem that says what
-// to do, and never an object that is not what was sent. The same faults over fauxqs, which checks nothing, and over
-// real Swift, which is strict; a proxy between them and the client breaks chosen requests.
+// Tests how an S3 store handles failures of the network, the store or its configuration. Each must produce a problem
+// with a hint, and never a corrupted object. The suite runs against fauxqs, which validates nothing, and against real
+// Swift, which is strict, with a proxy that injects faults into selected requests.
 
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -41,7 +41,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
     });
     afterEach(() => proxy.close());
 
-    /** Through the proxy, one part after the other, so that a test knows which were sent. */
+    /** Opens a store through the proxy. Parts are sent sequentially, so that a test knows which ones were sent. */
     const open = (changes: Partial<S3StoreInit> = {}): ArtifactStore =>
       lab.openWith({ AWS_ENDPOINT_URL_S3: proxy.url }, { partsAtOnce: 1, ...changes });
     const fileOf = (bytes: Uint8Array): string => {
@@ -56,11 +56,11 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       expect(readFileSync(path).equals(bytes)).toBe(true);
     };
 
-    it('tells a bucket that is not there', async () => {
-      expectAdvice(await lab.openWith({}, { bucket: 'no-such-bucket' }).check(never), 'bucket-missing', /make the bucket no-such-bucket/);
+    it('reports a missing bucket', async () => {
+      expectAdvice(await lab.openWith({}, { bucket: 'no-such-bucket' }).check(never), 'bucket-missing', /create the bucket no-such-bucket/);
     });
 
-    it('tells an endpoint where nobody listens, and one where somebody else does', async () => {
+    it('reports an endpoint with no listener, and one that is not S3', async () => {
       expectAdvice(
         await lab.openWith({ AWS_ENDPOINT_URL_S3: 'http://127.0.0.1:9' }).check(never),
         'unreachable',
@@ -85,12 +85,12 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       }
     });
 
-    it('tells a store that denies, by the permissions that it wants', async () => {
+    it('reports denied access with the required permissions', async () => {
       proxy.choose = ({ method }) => (method === 'PUT' ? { kind: 'answer', status: 403, body: errorBody('AccessDenied') } : null);
       expectAdvice(await open().check(never), 'denied', /s3:PutObject/);
     });
 
-    it('tells a store that does not answer in time', async () => {
+    it('reports a store that does not respond in time', async () => {
       proxy.choose = ({ method }) => (method === 'PUT' ? { kind: 'silence' } : null);
       expectAdvice(await open({ checkMsMax: 700 }).check(never), 'slow', /network/);
       const put = await open({ idleMsMax: 300 }).putFile('silent', fileOf(Buffer.from('x')), { signal: never });
@@ -103,7 +103,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       ['QuotaExceeded', 403, 'full'],
       ['ExpiredToken', 400, 'credentials'],
       ['RequestTimeTooSkewed', 403, 'clock-skew'],
-    ] as const)('tells %s', async (code, status, cause) => {
+    ] as const)('reports %s', async (code, status, cause) => {
       proxy.choose = ({ method }) => (method === 'PUT' ? { kind: 'answer', status, body: errorBody(code) } : null);
       expect(causesOf(await open().putFile('told', fileOf(Buffer.from('x')), { signal: never }))).toEqual([cause]);
       expect(given(await lab.open().head('told', never))).toBeNull();
@@ -112,13 +112,13 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
     it.each([
       [503, errorBody('SlowDown')],
       [502, PROXY_PAGE],
-    ])('tries again by itself after %i, as often as it may', async (status, body) => {
+    ])('retries after status %i, up to the attempt limit', async (status, body) => {
       proxy.choose = ({ method, count: tries }) => (method === 'PUT' && tries < 3 ? { kind: 'answer', status, body } : null);
       given(await open({ attemptsMax: 3 }).putFile('again', fileOf(Buffer.from('x')), { signal: never }));
       expect(proxy.seen.filter(({ method }) => method === 'PUT')).toHaveLength(3);
     });
 
-    it('does not confirm a body that was altered on the way', async () => {
+    it('does not confirm a body that was modified in transit', async () => {
       proxy.choose = ({ method }) => (method === 'PUT' ? { kind: 'alter' } : null);
       const path = fileOf(randomBytes(100_000));
       expect(causesOf(await open().putFile('altered', path, { signal: never }))).toEqual(['corrupt']);
@@ -127,7 +127,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       expect(given(await lab.open().head('altered-long', never))).toBeNull();
     });
 
-    it('goes on after a part that was cut in the middle, with the parts that the store has', async () => {
+    it('resumes after an interrupted part, keeping the parts that the store has', async () => {
       const bytes = randomBytes(PART_BYTES * 3 + 1000);
       const path = fileOf(bytes);
       proxy.choose = (seen) => (isPart(seen) && partNumber(seen) === 3 ? { kind: 'cut', afterBytes: 1_000_000 } : null);
@@ -140,12 +140,12 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       expect(put.resumedBytes).toBe(lab.canListParts ? PART_BYTES * 2 : 0);
       expect(proxy.seen.filter(isPart).map(partNumber)).toEqual(lab.canListParts ? [3, 4] : [1, 2, 3, 4]);
       expect(notes).toHaveLength(1);
-      expect(notes[0]).toContain(lab.canListParts ? 'goes on' : 'begins again');
+      expect(notes[0]).toContain(lab.canListParts ? 'resuming the upload' : 'restarting the upload');
       expect(existsSync(`${path}.upload`)).toBe(false);
       await expectThere(lab.open(), 'cut', bytes);
     });
 
-    it('does not send again a part whose answer was lost', async () => {
+    it('does not resend a part whose response was lost', async () => {
       const bytes = randomBytes(PART_BYTES * 2 + 1000);
       const path = fileOf(bytes);
       proxy.choose = (seen) => (isPart(seen) && partNumber(seen) === 2 ? { kind: 'lose-answer' } : null);
@@ -155,7 +155,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       await expectThere(lab.open(), 'lost-answer', bytes);
     });
 
-    it('finds the object when only the last answer was lost', async () => {
+    it('finds the object when only the final response was lost', async () => {
       const bytes = randomBytes(PART_BYTES + 1000);
       const path = fileOf(bytes);
       proxy.choose = (seen) => (isComplete(seen) ? { kind: 'lose-answer' } : null);
@@ -167,7 +167,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       await expectThere(lab.open(), 'lost-end', bytes);
     });
 
-    it('begins again, and says so, where the store cannot list parts', async () => {
+    it('restarts the upload, with a note, if the store cannot list parts', async () => {
       const bytes = randomBytes(PART_BYTES * 2 + 1000);
       const path = fileOf(bytes);
       proxy.choose = (seen) => (isPart(seen) && partNumber(seen) === 2 ? { kind: 'cut', afterBytes: 10 } : null);
@@ -177,11 +177,11 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       const notes: string[] = [];
       const put = given(await open().putFile('unlisted', path, { signal: never, onNote: (note) => notes.push(note) }));
       expect(put.resumedBytes).toBe(0);
-      expect(notes.join()).toMatch(/begins again: the store does not list the parts/);
+      expect(notes.join()).toMatch(/restarting the upload of \S+: the store did not list the uploaded parts/);
       await expectThere(lab.open(), 'unlisted', bytes);
     });
 
-    it('begins again when the file has changed since, or the state file is broken', async () => {
+    it('restarts the upload if the file has changed or the state file is corrupt', async () => {
       for (const spoil of ['file', 'state']) {
         const path = fileOf(randomBytes(PART_BYTES * 2 + 1000));
         proxy.choose = (seen) => (isPart(seen) && partNumber(seen) === 2 ? { kind: 'cut', afterBytes: 10 } : null);
@@ -195,7 +195,7 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       }
     });
 
-    it('asks its pace for every piece before it is sent, and the bytes stay as they were signed', async () => {
+    it('paces every chunk before it is sent, without changing the signed bytes', async () => {
       const bytes = randomBytes(PART_BYTES + 200_000);
       const taken: number[] = [];
       const pacer: Pacer = {
@@ -206,14 +206,14 @@ export function s3FaultSuite(title: string, openLab: () => Promise<S3Lab>): void
       };
       given(await open({ pacer }).putFile('paced', fileOf(bytes), { signal: never }));
       expect(Math.max(...taken)).toBeLessThanOrEqual(PIECE_BYTES);
-      // The list of parts that ends an upload is a body too.
+      // The part list that completes an upload is also a paced body.
       const sum = taken.reduce((total, each) => total + each, 0);
       expect(sum).toBeGreaterThanOrEqual(bytes.length);
       expect(sum).toBeLessThan(bytes.length + 2000);
       await expectThere(lab.open(), 'paced', bytes);
     });
 
-    it('gives no file for an answer that was cut', async () => {
+    it('leaves no file after a truncated response', async () => {
       const bytes = randomBytes(3_000_000);
       given(await lab.open().putFile('cut-get', fileOf(bytes), { signal: never }));
       const path = join(lab.folder, 'cut-back');

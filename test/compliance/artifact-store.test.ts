@@ -1,5 +1,5 @@
-// The artifact store suite over a folder, over S3 by fauxqs and over S3 by real Swift, and what only one of them can
-// show.
+// Runs the artifact store compliance suite against a folder, fauxqs and real Swift, plus tests that are specific to one
+// of them.
 
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ describe.skipIf(swift.isMissing)(swift.title('real Swift'), () => {
   artifactStoreCompliance('artifact store s3 (Swift)', openSwiftLab);
   s3FaultSuite('S3 faults (Swift)', openSwiftLab);
 
-  it('tells a wrong secret from a bucket that denies', { timeout: 120_000 }, async () => {
+  it('distinguishes a wrong secret from denied access', { timeout: 120_000 }, async () => {
     const lab = await openSwiftLab();
     const problems = await lab.openWith({ AWS_SECRET_ACCESS_KEY: 'not it' }).check(never);
     await lab.close();
@@ -31,8 +31,8 @@ describe.skipIf(swift.isMissing)(swift.title('real Swift'), () => {
   });
 });
 
-describe('the folder as a store', () => {
-  it('notices an object that was altered on the disk', async () => {
+describe('the folder store', () => {
+  it('detects an object that was modified on disk', async () => {
     const lab = await openDirLab();
     const store = lab.open();
     const path = join(lab.folder, 'file');
@@ -44,7 +44,7 @@ describe('the folder as a store', () => {
     await lab.close();
   });
 
-  it('says what is wrong with a folder that cannot be one', async () => {
+  it('reports a path that cannot be a folder', async () => {
     const lab = await openDirLab();
     writeFileSync(join(lab.folder, 'file'), '');
     const problems = await createDirStore({ path: join(lab.folder, 'file', 'below') }).check(never);
@@ -53,7 +53,7 @@ describe('the folder as a store', () => {
     await lab.close();
   });
 
-  it.skipIf(process.getuid?.() === 0)('says so when it may not write there', async () => {
+  it.skipIf(process.getuid?.() === 0)('reports a folder that is not writable', async () => {
     const lab = await openDirLab();
     mkdirSync(join(lab.folder, 'closed'));
     chmodSync(join(lab.folder, 'closed'), 0o500);

@@ -1,6 +1,6 @@
-// What every artifact store must keep (node/artifacts/store.ts), as a suite that runs over each: bytes come back as
-// they went, with their hash; an object appears whole or not at all; lists are sorted and paged; what is not there is
-// no error to delete; calls end when they are aborted. Faults of networks are in artifact-s3-faults.ts.
+// The compliance suite for artifact stores (node/artifacts/store.ts). Objects round-trip with their hash and appear
+// atomically, listings are sorted and paged, deleting a missing object succeeds, and calls can be aborted. Network
+// faults are tested in artifact-s3-faults.ts.
 
 import { createHash, randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -11,7 +11,7 @@ import type { StoreLab } from '../support/store-labs.ts';
 
 export const never = new AbortController().signal;
 
-/** The value of a result, or a failed test that shows the problems. */
+/** Returns the value of a result, or fails the test with its problems. */
 export function given<T>(
   result: { readonly ok: true; readonly value: T } | { readonly ok: false; readonly problems: readonly unknown[] },
 ): T {
@@ -42,7 +42,7 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
       return path;
     };
 
-    it('works, and says so', async () => {
+    it('passes its self-check', async () => {
       expect(await store.check(never)).toEqual([]);
       expect(given(await store.list('', '', never)).items).toEqual([]);
     });
@@ -54,7 +54,7 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
       ['exactly one part', 5 * 1024 * 1024],
       ['a part and a byte', 5 * 1024 * 1024 + 1],
       ['several parts', 17_000_000],
-    ])('gives back what it got: %s', async (_title, sizeBytes) => {
+    ])('round-trips an object: %s', async (_title, sizeBytes) => {
       const bytes = randomBytes(sizeBytes);
       const path = fileOf(bytes);
       const key = `sizes/of-${sizeBytes}.bin`;
@@ -75,7 +75,7 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
       expect(readFileSync(path, 'utf8')).toBe('the second');
     });
 
-    it('lists by prefix, sorted, in pages, without what belongs to itself', async () => {
+    it('lists by prefix, sorted and paged, without its own metadata', async () => {
       const path = fileOf(Buffer.from('x'));
       const names = ['list/b', 'list/a/2', 'list/a/1', 'list/a=2B+c@d', 'listed'];
       for (const key of names) given(await store.putFile(key, path, { signal: never }));
@@ -88,7 +88,7 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
       expect(given(await store.list('no-such', '', never))).toEqual({ items: [], next: null });
     });
 
-    it('goes on where a full page ended', async () => {
+    it('continues after a full page', async () => {
       const path = fileOf(Buffer.from('x'));
       const keys = Array.from({ length: 7 }, (_, index) => `pages/${index}`);
       for (const key of keys) given(await store.putFile(key, path, { signal: never }));
@@ -102,14 +102,14 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
       expect(found).toEqual(keys);
     });
 
-    it('deletes what is there and what is not', async () => {
+    it('deletes existing and missing objects', async () => {
       given(await store.putFile('gone', fileOf(Buffer.from('x')), { signal: never }));
       expect(given(await store.delete('gone', never))).toBeNull();
       expect(given(await store.head('gone', never))).toBeNull();
       expect(given(await store.delete('gone', never))).toBeNull();
     });
 
-    it('says what it has not, and leaves no file', async () => {
+    it('reports a missing object and leaves no file', async () => {
       const path = join(lab.folder, 'not-there');
       expect(given(await store.head('missing/object', never))).toBeNull();
       expect(causesOf(await store.getFile('missing/object', path, never))).toEqual(['not-found']);
@@ -117,7 +117,7 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
     });
 
     it.each(['', '/absolute', 'a//b', '../up', 'a/../b', '.hidden', 'a/.hidden', 'spa ce', 'ünï', 'x'.repeat(800)])(
-      'refuses the key %j',
+      'rejects the key %j',
       async (key) => {
         const path = fileOf(Buffer.from('x'));
         expect(causesOf(await store.putFile(key, path, { signal: never }))).toEqual(['invalid']);
@@ -127,22 +127,22 @@ export function artifactStoreCompliance(title: string, openLab: () => Promise<St
       },
     );
 
-    it('says so when the file to put is not there', async () => {
+    it('reports a missing source file', async () => {
       const result = await store.putFile('from/nothing', join(lab.folder, 'no-such-file'), { signal: never });
       expect(causesOf(result)).toEqual(['local-file']);
       expect(given(await store.head('from/nothing', never))).toBeNull();
     });
 
-    it('refuses a file that is not what it is said to be', async () => {
+    it('rejects a file that does not match its declared hash', async () => {
       const bytes = Buffer.from('these bytes');
       const put = await store.putFile('claimed', fileOf(bytes), { signal: never, sha256: hashOf(Buffer.from('other bytes')) });
-      // A store either notices at the put, or the get does: the hash travels with the object.
+      // The hash is stored with the object, so either the put or the get detects the mismatch.
       const got = put.ok ? await store.getFile('claimed', join(lab.folder, 'claimed-back'), never) : put;
       expect(causesOf(got)).toEqual(['corrupt']);
       expect(existsSync(join(lab.folder, 'claimed-back'))).toBe(false);
     });
 
-    it('ends at once when aborted before and while it works', async () => {
+    it('stops immediately when aborted before or during a call', async () => {
       const path = fileOf(randomBytes(12_000_000));
       const aborted = AbortSignal.abort();
       expect(causesOf(await store.putFile('aborted', path, { signal: aborted }))).toEqual(['aborted']);

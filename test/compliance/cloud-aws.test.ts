@@ -1,7 +1,7 @@
-// Amazon EC2 under both suites for clouds, over the made-up EC2 of test/support/clouds: through the vendor's own
-// library, and through a small client of the same API. With QUILT_TEST_AWS_REGION set, the suite for all clouds runs
-// besides against whatever endpoint and credentials the environment has: moto, LocalStack, or AWS itself, where it
-// costs money. Without the library its two suites are skipped, and the title says so.
+// Runs both cloud compliance suites for Amazon EC2 against the mock EC2 in test/support/clouds, through the AWS SDK and
+// through a small client of the same API. If QUILT_TEST_AWS_REGION is set, the general suite also runs against the
+// endpoint and credentials in the environment: moto, LocalStack, or real AWS, which costs money. Without the SDK, its
+// suites are skipped, as their title shows.
 
 import { describe } from 'vitest';
 import { cloudType } from '../../bootstrap/clouds/aws/index.ts';
@@ -15,7 +15,7 @@ describe('through the small client', () => {
   cloudFaultCompliance(cloudType, () => openEc2Lab('small'));
 });
 
-const libraryTitle = hasLibrary ? "through the vendor's library" : 'SKIPPED, nothing tested: @aws-sdk/client-ec2 is not installed';
+const libraryTitle = hasLibrary ? 'through the AWS SDK' : 'SKIPPED, nothing tested: @aws-sdk/client-ec2 is not installed';
 describe.skipIf(!hasLibrary)(libraryTitle, () => {
   cloudCompliance(cloudType, () => openEc2Lab('library'));
   cloudFaultCompliance(cloudType, () => openEc2Lab('library'));

@@ -1,31 +1,31 @@
-// What a cloud must keep when its vendor or its launcher fails, as a second suite for vendors whose lab can make them
-// fail (cloud.ts is the one for all): too little capacity, machines of others in the account, a launcher that is
-// aborted or dies at any of its calls. The launcher's death is a cut connection with the last answer lost; a new
-// launcher then lists and ends as `fleet-ending.ts` does, and nothing may be left: machine, group or address.
+// The fault compliance suite for cloud providers whose test harness can inject failures (cloud.ts is the general
+// suite). It covers insufficient capacity, unrelated instances in the account, and a launcher that is aborted or dies
+// at any call. A launcher's death is a cut connection with the last response lost; a new launcher then lists and
+// terminates as the fleet does, and no instance, security group or address may remain.
 
 import { describe, expect, it } from 'vitest';
 import type { Cloud, CloudType, LaunchOrder } from '../../bootstrap/cloud.ts';
 import type { CloudLab } from './cloud.ts';
 
 export interface FaultyCloudLab extends CloudLab {
-  /** A new launcher with the same account. */
+  /** Opens a new launcher on the same account. */
   reopen(): Promise<Cloud>;
-  /** After so many more calls were carried out no answer comes any more, the last one's neither; `mend` ends that. */
+  /** After this many more calls, no response is delivered, including that of the last call. `restore` ends this. */
   cutAfter(calls: number): void;
   mend(): void;
-  /** Calls so far, those included that were cut off. */
+  /** Returns the number of calls so far, including those that were cut off. */
   calls(): number;
-  /** Before the vendor answers this call, counted from now: 1 is the next. */
+  /** Runs `act` before the provider responds to a call. 1 is the next call. */
   atCall(call: number, act: () => void): void;
-  /** What the vendor would still let somebody pay for, by the vendor's own word. */
+  /** Returns the billable resources that remain, according to the provider. */
   leftovers(): Promise<readonly string[]>;
-  /** So many machines more and the vendor has none. */
+  /** Limits the provider's capacity to this many more instances. */
   allow(machines: number): void;
-  /** A machine of somebody else in the same account and region; its id. */
+  /** Adds an unrelated instance in the same account and region, and returns its ID. */
   addStranger(): Promise<string>;
 }
 
-/** A launch has fewer calls than this; one that has more would make the suite long, not wrong. */
+/** Upper bound on the calls of a launch. More would only make the suite slow. */
 const CALLS_MAX = 80;
 const EMPTY_LOOKS = 3;
 const LOOKS_MAX = 60;
@@ -49,7 +49,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
     ...changes,
   });
 
-  /** Runs that are seen there by their marks alone: by somebody who has no record of any. */
+  /** Returns the runs that can be found by their tags alone, without any local record. */
   const runsMarked = async (lab: CloudLab, cloud: Cloud): Promise<readonly string[]> => {
     const machines = await cloud.list({ region: lab.region, runId: null });
     const around = (await cloud.surroundings?.(lab.region)) ?? { ok: true, value: [] };
@@ -57,7 +57,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
     return [...machines.value.filter(({ state }) => state !== 'gone'), ...around.value].map(({ runId }) => runId);
   };
 
-  /** As the fleet does it: lists and ends until nothing was listed several times in a row. */
+  /** Lists and terminates until several consecutive listings are empty, as the fleet does. */
   const endAll = async (lab: FaultyCloudLab, cloud: Cloud): Promise<void> => {
     const filter = { region: lab.region, runId: 'run1' };
     let emptyLooks = 0;
@@ -76,10 +76,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
     }
   };
 
-  /**
-   * `work` once for each k from 1, each time in a new lab, until k is more than the calls there are. Answers how many k
-   * there were.
-   */
+  /** Runs `work` in a fresh harness for k = 1, 2, ... until k exceeds the number of calls. Returns the last k. */
   const forEveryCall = async (work: (lab: FaultyCloudLab, k: number) => Promise<{ callsMade: number }>): Promise<number> => {
     for (let k = 1; k <= CALLS_MAX; k++) {
       const lab = await openLab();
@@ -93,8 +90,8 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
     throw new Error(`more than ${CALLS_MAX} calls`);
   };
 
-  describe(`the cloud ${type.name} in trouble`, { timeout: 120_000 }, () => {
-    it('gives what there is and says why there is not more', async () => {
+  describe(`the cloud ${type.name} under faults`, { timeout: 120_000 }, () => {
+    it('launches as many instances as possible and explains the shortfall', async () => {
       const lab = await openLab();
       lab.allow(2);
       const { instances, refusals } = await lab.cloud.launch(orderFor(lab), never);
@@ -109,7 +106,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
       await lab.close();
     });
 
-    it('neither lists nor ends what does not carry its marks', async () => {
+    it('neither lists nor terminates instances without its tags', async () => {
       const lab = await openLab();
       const stranger = await lab.addStranger();
       const { instances } = await lab.cloud.launch(orderFor(lab), never);
@@ -121,7 +118,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
       await lab.close();
     });
 
-    it('leaves nothing that listing and ending does not find, whichever call its launcher dies at', async () => {
+    it('leaves nothing that list and terminate cannot find, whichever call the launcher dies at', async () => {
       const ks = await forEveryCall(async (lab, k) => {
         lab.cutAfter(k);
         await lab.cloud.launch(orderFor(lab), never);
@@ -137,7 +134,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
       expect(ks).toBeGreaterThan(3);
     });
 
-    it('leaves nothing when it dies while it ends, at any call', async () => {
+    it('leaves nothing if the launcher dies at any call during termination', async () => {
       await forEveryCall(async (lab, k) => {
         const { instances } = await lab.cloud.launch(orderFor(lab), never);
         const before = lab.calls();
@@ -154,7 +151,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
       });
     });
 
-    it('has the ordered number in the end when the same order is launched again after a death at any call', async () => {
+    it('ends up with the requested count when a launch is repeated after a death at any call', async () => {
       await forEveryCall(async (lab, k) => {
         lab.cutAfter(k);
         await lab.cloud.launch(orderFor(lab), never);
@@ -168,7 +165,7 @@ export function cloudFaultCompliance(type: CloudType, openLab: () => Promise<Fau
       });
     });
 
-    it('is aborted at any call: lists what there is, and leaves nothing after the end', async () => {
+    it('lists all instances and leaves nothing after an abort at any call', async () => {
       await forEveryCall(async (lab, k) => {
         const controller = new AbortController();
         lab.atCall(k, () => controller.abort());

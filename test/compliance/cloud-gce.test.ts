@@ -1,6 +1,5 @@
-// The GCE cloud under the suite that every cloud passes, over the fake of Google's API. Machines are counted in the
-// fake's project, not by the cloud's word, and after each story nothing that was sent or answered may be against
-// Google's schema.
+// Runs the cloud compliance suite for GCE against a mock of Google's API. Instances are counted in the mock's project,
+// and after each test all requests and responses must conform to Google's schema.
 
 import { expect } from 'vitest';
 import { cloudType } from '../../bootstrap/clouds/gce/index.ts';

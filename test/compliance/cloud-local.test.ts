@@ -1,5 +1,4 @@
-// The local cloud under the suite that every cloud passes. Its word for what is there is not taken: machines are
-// counted by their process groups in /proc.
+// Runs the cloud compliance suite for the local cloud. Instances are counted independently, by their processes in /proc.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,10 +7,7 @@ import { cloudType } from '../../bootstrap/clouds/local/index.ts';
 import { until } from '../support/until.ts';
 import { type CloudLab, cloudCompliance } from './cloud.ts';
 
-/**
- * Process groups with a process whose working folder is below `folder`: the machines, by the kernel's word. Zombies
- * have none.
- */
+/** Returns the instances according to the kernel: the distinct HOME folders below `folder` of live processes. Zombies have none. */
 function groupsBelow(folder: string): Set<string> {
   const groups = new Set<string>();
   for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name))) {
@@ -20,7 +16,7 @@ function groupsBelow(folder: string): Set<string> {
       const machine = /(?:^|\0)HOME=([^\0]*)/.exec(environment)?.[1] ?? '';
       if (machine.startsWith(`${folder}/`)) groups.add(machine);
     } catch {
-      // It ended while it was looked at.
+      // The process exited while it was being inspected.
     }
   }
   return groups;
@@ -42,7 +38,7 @@ async function openLab(): Promise<CloudLab> {
     region: 'here',
     machineType: 'c1',
     count,
-    // Leaves a process behind on purpose when it is told to end: the machine must not outlive its script.
+    // Deliberately leaves a process behind on SIGTERM, because an instance must not outlive its script.
     userData: '#!/bin/sh\ntrap "exit 0" TERM\nsleep 100 &\nwait\n',
     until: (predicate) => until('the machines are as expected', predicate),
     async close() {

@@ -1,6 +1,7 @@
-// The OpenStack cloud against a real OpenStack: the suite for all clouds, and what only the real one can tell (groups,
-// floating addresses, plan B, quotas, tokens). Runs where QUILT_TEST_OPENSTACK_REGION is set with the OS_* variables of
-// a project: `npm run test:openstack` starts one on loopback. Its Nova gives pages of two rows.
+// Tests the OpenStack provider against a real OpenStack: the general compliance suite, plus behavior that only the real
+// one shows (security groups, floating IPs, fallback types, quotas, tokens). It runs if QUILT_TEST_OPENSTACK_REGION and
+// a project's OS_* variables are set; `npm run test:openstack` starts one on loopback. Its Nova returns pages of two
+// rows.
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -51,7 +52,7 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
   });
   afterEach(() => lab.close());
 
-  it('gives each machine a floating address of its own, and gives all back', async () => {
+  it('gives each instance a floating IP, and releases them all', async () => {
     const { instances, refusals } = await lab.cloud.launch(order({ address: 'reserved' }), never);
     expect(refusals).toEqual([]);
     expect(new Set(instances.map(({ publicAddress }) => publicAddress)).size).toBe(2);
@@ -67,7 +68,7 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
     expect(await lab.rows('network', 'floatingips', 'floatingips')).toEqual([]);
   });
 
-  it('opens the mesh port alone, and takes the group away', async () => {
+  it('opens only the mesh port, and deletes the security group', async () => {
     await lab.cloud.launch(order(), never);
     const [group] = (await lab.rows('network', 'security-groups', 'security_groups')).filter(({ name }) => name === 'quilt-run1');
     const rules = group?.security_group_rules as ReadonlyArray<{ direction: string; ethertype: string; port_range_min: number | null }>;
@@ -84,23 +85,23 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
     expect(left.map(({ name }) => name)).toEqual(['default']);
   });
 
-  it('takes the second type when no host has room for the first, and leaves no failed machine', async () => {
+  it('falls back to the second type if no host fits the first, and leaves no failed instance', async () => {
     const { instances, refusals } = await lab.cloud.launch(order({ machineTypes: ['m1.giant', 'm1.small'] }), never);
     expect(instances.map(({ machineType }) => machineType)).toEqual(['m1.small', 'm1.small']);
     expect(refusals).toMatchObject([{ cause: 'capacity', message: expect.stringContaining('No valid host') }]);
     expect(await lab.count()).toBe(2);
   });
 
-  it('says before and after that the quota is too small', async () => {
+  it('reports an insufficient quota in validation and at launch', async () => {
     expect(await lab.cloud.validate(order({ count: 15 }))).toMatchObject([{ cause: 'quota' }]);
     const { instances, refusals } = await lab.cloud.launch(order({ count: 11, machineTypes: ['m1.small'] }), never);
     expect(refusals).toMatchObject([{ cause: 'quota' }]);
     expect(instances.length).toBe(10);
   });
 
-  it('knows the zones', async () => {
+  it('validates zones', async () => {
     expect(await lab.cloud.validate(order({ zones: ['nova'] }))).toEqual([]);
-    expect(await lab.cloud.validate(order({ zones: ['mars'] }))).toMatchObject([{ cause: 'not-found', hint: 'it has nova' }]);
+    expect(await lab.cloud.validate(order({ zones: ['mars'] }))).toMatchObject([{ cause: 'not-found', hint: 'its zones are nova' }]);
     const { instances, refusals } = await lab.cloud.launch(order({ zones: ['mars', 'nova'] }), never);
     expect(refusals).toMatchObject([{ cause: 'not-found' }]);
     expect(instances.map(({ zone }) => zone)).toEqual(['nova', 'nova']);
@@ -111,13 +112,13 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
     ['an unknown project', { OS_PROJECT_NAME: 'nobodys' }, 'credentials'],
     ['an unknown network', { QUILT_OS_NETWORK: 'nobodys' }, 'not-found'],
     ['an unknown image', { QUILT_OS_IMAGE: 'nobodys' }, 'not-found'],
-    ['the port of nobody', { OS_AUTH_URL: 'http://127.0.0.1:9/v3' }, 'unreachable'],
-  ])('refuses %s with its cause', async (_title, changes: Readonly<Record<string, string>>, cause) => {
+    ['a port without a listener', { OS_AUTH_URL: 'http://127.0.0.1:9/v3' }, 'unreachable'],
+  ])('rejects %s with its cause', async (_title, changes: Readonly<Record<string, string>>, cause) => {
     const cloud = await openReal({ ...realComponents, environment: (name) => changes[name] ?? process.env[name] });
     expect(await cloud.validate(order())).toMatchObject([{ cause }]);
   });
 
-  it('lets a machine delete itself by the script in its user data, and nothing else', async () => {
+  it('lets an instance delete itself, and nothing else, with the script in its user data', async () => {
     const [machine, other] = (await lab.cloud.launch(order(), never)).instances;
     const [{ tenant_id }] = (await lab.rows('compute', 'servers/detail', 'servers')) as unknown as [{ tenant_id: string }];
     const metadata = await metadataFor(machine?.id ?? '', tenant_id);
@@ -125,7 +126,7 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
     expect(userData).toContain(lab.userData);
     const [, script = ''] = /quilt-swarm\/end <<'QUILT_END'\n([\s\S]*?)QUILT_END\n/.exec(userData) ?? [];
     const run = (text: string) => promisify(execFile)('/usr/bin/python3', ['-c', text, metadata.url]);
-    // The same credential on the other machine, or for another call, is refused.
+    // The credential is rejected for the other instance and for other calls.
     await expect(run(script.replace('me["uuid"]', JSON.stringify(other?.id)))).rejects.toThrow(/401/);
     await expect(run(script.replace('"DELETE"', '"GET"'))).rejects.toThrow(/401/);
     expect(await lab.count()).toBe(2);
@@ -138,7 +139,7 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
     for (const what of ['application_credentials', 'access_rules']) expect(await access.identity(what)).toEqual([]);
   });
 
-  it.each([5, 10, 14, 17, 22, 26])('leaves nothing when its launcher dies at call %i, whose answer is lost', async (k) => {
+  it.each([5, 10, 14, 17, 22, 26])('leaves nothing if the launcher dies at call %i, whose response is lost', async (k) => {
     const { fetch } = globalThis;
     let calls = 0;
     vi.stubGlobal('fetch', async (...words: Parameters<typeof fetch>) => {
@@ -161,7 +162,7 @@ describe.skipIf(REAL_REGION === undefined)(title, { timeout: 120_000 }, () => {
     expect(await (await realAccess()).identity('application_credentials')).toEqual([]);
   });
 
-  it('refuses a region that the catalog does not have, and names those that it has', async () => {
+  it('rejects a region that is not in the catalog, and lists those that are', async () => {
     expect(await lab.cloud.validate(order({ region: 'Nowhere' }))).toMatchObject([
       { cause: 'not-found', hint: expect.stringContaining('RegionOne') },
     ]);

@@ -1,4 +1,4 @@
-// OpenStack and both clouds of Rackspace under both suites for clouds, over the made-up OpenStack of
+// Runs both cloud compliance suites for OpenStack and the two Rackspace clouds, against the mock OpenStack in
 // test/support/clouds.
 
 import { describe } from 'vitest';

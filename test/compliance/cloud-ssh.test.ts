@@ -18,7 +18,7 @@ let folder = '';
 let port = 0;
 const configWith = (name: string, key?: string, known?: string): string => lab.configWith(name, key, known);
 
-/** `machines` = the folder on the hosts, one below it for each. */
+/** `machines` is the base folder on the hosts, with one subfolder per host. */
 async function openCloud(machines: string, config = configWith('config'), hosts = HOSTS, hostPort = port): Promise<Cloud> {
   const inventory = join(machines, 'hosts.yaml');
   const entries = hosts.map((host, index) => ({
@@ -40,7 +40,7 @@ async function openCloud(machines: string, config = configWith('config'), hosts 
   return opened.value;
 }
 
-/** Working folders below `machines` of processes that are no zombies: by HOME, which each process of a machine has. */
+/** Returns the HOME folders below `machines` of live processes. Every process of an instance has one. */
 function homesBelow(machines: string): string[] {
   const homes: string[] = [];
   for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name))) {
@@ -49,7 +49,7 @@ function homesBelow(machines: string): string[] {
       const isTimer = readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes('timer.sh');
       if (home.startsWith(`${machines}/`) && !isTimer && !isSleepOfTimer(pid)) homes.push(home);
     } catch {
-      // It ended while it was looked at.
+      // The process exited while it was being inspected.
     }
   }
   return homes;
@@ -105,7 +105,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       region: 'lab',
       machineType: 'host',
       count,
-      // Leaves a process behind on purpose: the machine must not outlive its script.
+      // Deliberately leaves a process behind, because an instance must not outlive its script.
       userData: '#!/bin/sh\ntrap "exit 0" TERM\nsleep 100 &\nwait\n',
       until: (predicate) => until('the machines are as expected', predicate),
       async close() {
@@ -128,7 +128,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
     }
   };
 
-  it('ends a machine at its kill timer, though its script ignores everything and its leader was killed', () =>
+  it('terminates an instance at its kill timer, even if its script ignores signals and its leader was killed', () =>
     inLab(async (cloud, machines) => {
       const userData = `#!/bin/sh\ntrap '' TERM HUP INT\nwhile :; do sleep 1; done\n`;
       await cloud.launch(order({ userData, wallMsMax: 2_500 }), never);
@@ -139,7 +139,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       await until('the timer has ended it', async () => homesBelow(machines).length === 0);
     }));
 
-  it('cannot power off the host: poweroff and systemctl end the machine', () =>
+  it('cannot power off the host: poweroff and systemctl only end the instance', () =>
     inLab(async (cloud, machines) => {
       const userData =
         '#!/bin/sh\nsystemd-run systemctl poweroff || shutdown -P now || echo neither\ntype poweroff\npoweroff\necho still here\n';
@@ -151,7 +151,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       expect(log).not.toContain('still here');
     }));
 
-  it('clears away what a machine left that ended by itself, with its ticket', () =>
+  it('cleans up after an instance that exited, including its ticket', () =>
     inLab(async (cloud, machines) => {
       await cloud.launch(order({ userData: '#!/bin/sh\necho secret >ticket\n' }), never);
       await until('it has ended', async () => homesBelow(machines).length === 0);
@@ -159,7 +159,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       expect(readdirSync(join(machines, 'host 0'))).toEqual(['lock']);
     }));
 
-  it('passes over a busy host, and says what is missing when there are no more', () =>
+  it('skips a busy host, and reports the shortfall when no hosts are left', () =>
     inLab(async (cloud) => {
       await cloud.launch(order({ runId: 'other', count: 2 }), never);
       const { instances, refusals } = await cloud.launch(order({ count: 3 }), never);
@@ -176,7 +176,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
       expect(instances).toMatchObject([{ publicAddress: HOSTS[3], machineType: 'c3' }]);
     }));
 
-  it('says why a host cannot be used', async () => {
+  it('explains why a host cannot be used', async () => {
     const machines = mkdtempSync(join(folder, 'refused-'));
     writeFileSync(join(folder, 'nobody'), '');
     const other = readFileSync(join(folder, 'stranger.pub'), 'utf8').split(' ').slice(0, 2).join(' ');
@@ -186,19 +186,19 @@ describe.skipIf(sshd.isMissing)(sshd.title('over sshd'), { timeout: 60_000 }, ()
     expect(await causesOf(await open(configWith('config-1', 'stranger')))).toContain('QUILT_SSH_AUTH credentials');
     expect(await causesOf(await open(configWith('config-2', 'user', 'nobody')))).toContain('QUILT_SSH_HOST_KEY credentials');
     const changed = await (await open(configWith('config-3', 'user', 'changed'))).list({ region: 'lab', runId: null });
-    expect(changed).toMatchObject({ ok: false, problems: [{ message: expect.stringContaining('another one than before') }] });
+    expect(changed).toMatchObject({ ok: false, problems: [{ message: expect.stringContaining('the host key has changed') }] });
     expect(await causesOf(await open(configWith('config-4'), await freePort()))).toContain('QUILT_SSH_UNREACHABLE unreachable');
     expect(await causesOf(await open(join(folder, 'no-config')))).toContain('QUILT_SSH_CONFIG invalid');
     expect((await (await open(configWith('config-1', 'stranger'))).check('lab'))[0]).toMatchObject({ isOk: false });
   });
 
   it.each([
-    ['no file', undefined, /names no file/],
-    ['a flag for a host', 'lab: [{ host: -oProxyCommand=x }]', /no host name/],
+    ['no file', undefined, /QUILT_SSH_HOSTS is not set/],
+    ['a flag as host name', 'lab: [{ host: -oProxyCommand=x }]', /not a valid host name/],
     ['an unknown key', 'lab: [{ host: a, prot: 22 }]', /prot/],
-    ['a host twice', 'lab: [{ host: a }, { host: a }]', /twice/],
+    ['a duplicate host', 'lab: [{ host: a }, { host: a }]', /twice/],
     ['no list', 'lab: {}', /array/],
-  ])('refuses an inventory with %s', async (_title, text, words) => {
+  ])('rejects an inventory with %s', async (_title, text, words) => {
     const path = join(folder, 'bad.yaml');
     if (text !== undefined) writeFileSync(path, text);
     const opened = await cloudType.create({

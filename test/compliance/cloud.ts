@@ -1,7 +1,7 @@
-// What every cloud must keep (bootstrap/cloud.ts), as a suite that each vendor's test runs over its own lab: the same
-// order twice launches once, only what carries the run's marks is listed and ended, ending is idempotent, an abort
-// leaves nothing that the list does not show, a wrong order is refused before anything is made. How a vendor's machines
-// come to be seen as running or gone is the lab's to wait for.
+// The compliance suite for cloud providers (bootstrap/cloud.ts), which each provider's test runs with its own harness.
+// Launching and terminating are idempotent, only instances with the run's tags are listed and terminated, an abort
+// leaves nothing unlisted, and an invalid request is rejected before anything is created. The harness handles waiting
+// for the provider's state changes.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Cloud, CloudType, Instance, LaunchOrder } from '../../bootstrap/cloud.ts';
@@ -10,11 +10,11 @@ export interface CloudLab {
   readonly cloud: Cloud;
   readonly region: string;
   readonly machineType: string;
-  /** User data of a machine that lives until it is ended. */
+  /** User data for an instance that runs until it is terminated. */
   readonly userData: string;
-  /** Machines that the vendor has and that are not gone, by the vendor's own word and not by the cloud file's. */
+  /** Counts the live instances according to the provider, independently of the code under test. */
   count(): Promise<number>;
-  /** Waits as the vendor needs it until `predicate` holds; rejects when it never does. */
+  /** Waits until `predicate` holds, and rejects on timeout. */
   until(predicate: () => Promise<boolean>): Promise<void>;
   close(): Promise<void>;
 }
@@ -57,7 +57,7 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab
     });
     afterEach(() => lab.close());
 
-    it('says what it is', () => {
+    it('describes itself', () => {
       expect(type.name).toMatch(/^[a-z][a-z0-9-]*$/);
       expect(type.summary.length).toBeGreaterThan(10);
       expect(type.userDataBytesMax).toBeGreaterThanOrEqual(16_384);
@@ -65,17 +65,17 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab
       expect(type.joinFlags(lab.machineType).every((word) => typeof word === 'string')).toBe(true);
     });
 
-    it('has nothing wrong with a good order, and plans all of it', async () => {
+    it('accepts a valid request and plans all of it', async () => {
       expect(await lab.cloud.validate(order())).toEqual([]);
       expect(lab.cloud.plan(order()).batches.reduce((sum, size) => sum + size, 0)).toBe(3);
       expect(await lab.count()).toBe(0);
     });
 
     it.each([
-      ['an unknown machine type', { machineTypes: ['no-such-type'] }],
+      ['an unknown instance type', { machineTypes: ['no-such-type'] }],
       ['user data over the limit', { userData: `#!/bin/sh\n${'#'.repeat(type.userDataBytesMax)}` }],
-      ['no machines', { count: 0 }],
-    ])('refuses %s with what to do, and makes nothing', async (_title, changes) => {
+      ['zero instances', { count: 0 }],
+    ])('rejects %s with a hint, and creates nothing', async (_title, changes) => {
       const refusals = await lab.cloud.validate(order(changes));
       expect(refusals.length).toBeGreaterThan(0);
       for (const { code, message, hint } of refusals) {
@@ -86,7 +86,7 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab
       expect(await lab.count()).toBe(0);
     });
 
-    it('launches what was ordered, marked with the run, and lists it', async () => {
+    it('launches the requested instances, tags them with the run, and lists them', async () => {
       const instances = await launch();
       expect(idsOf(await listed())).toEqual(idsOf(instances));
       expect(new Set(idsOf(instances)).size).toBe(3);
@@ -101,7 +101,7 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab
       expect(await lab.count()).toBe(3);
     });
 
-    it('marks everything that it makes with the run and its end', async () => {
+    it('tags every resource with the run and its expiry', async () => {
       await launch({ count: 1 });
       await launch({ count: 1, runId: 'run2', expiresWallMs: 1_900_000_000_001 });
       const around = (await lab.cloud.surroundings?.(lab.region)) ?? { ok: true, value: [] };
@@ -110,13 +110,13 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab
       expect([...new Set(ends)].sort()).toEqual(['run1 1900000000000', 'run2 1900000000001']);
     });
 
-    it('launches the same order once, however often it is asked', async () => {
+    it('launches a repeated request only once', async () => {
       const first = await launch();
       expect(idsOf(await launch())).toEqual(idsOf(first));
       expect(await lab.count()).toBe(3);
     });
 
-    it('tells orders and runs apart', async () => {
+    it('distinguishes requests and runs', async () => {
       await launch({ count: 1 });
       await launch({ count: 1, orderId: 'order-1' });
       await launch({ count: 1, runId: 'run2' });
@@ -125,7 +125,7 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab
       expect((await listed(null)).length).toBe(3);
     });
 
-    it('ends what it is told and nothing else, also twice', async () => {
+    it('terminates only the given instances, idempotently', async () => {
       const [first, second] = idsOf(await launch({ count: 2 })) as [string, string];
       const other = await launch({ count: 1, runId: 'run2' });
       const filter = { region: lab.region, runId: 'run1' };
@@ -138,13 +138,13 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab
       await lab.until(async () => (await lab.count()) === 1);
     });
 
-    it('asks nothing of the vendor when the launch was aborted before', async () => {
+    it('launches nothing if the signal is already aborted', async () => {
       const { instances } = await lab.cloud.launch(order(), AbortSignal.abort());
       expect(instances).toEqual([]);
       expect(await lab.count()).toBe(0);
     });
 
-    it('shows in its list all that an abort in the middle left', async () => {
+    it('lists every instance that an abort in mid-launch left', async () => {
       const controller = new AbortController();
       const launching = lab.cloud.launch(order(), controller.signal);
       queueMicrotask(() => controller.abort());
@@ -154,7 +154,7 @@ export function cloudCompliance(type: CloudType, openLab: () => Promise<CloudLab
       await lab.until(async () => (await lab.count()) === 0);
     });
 
-    it('can be checked', async () => {
+    it('passes its self-check', async () => {
       const findings = await lab.cloud.check(lab.region);
       expect(findings.length).toBeGreaterThan(0);
       for (const { name, isOk, remedy } of findings) expect({ name, isOk, remedy }).toMatchObject({ isOk: true });

@@ -1,4 +1,4 @@
-// The example of "Add an endpoint type" keeps what the page asks of every type, and the page shows the file as it is.
+// Checks that the example in "Add an endpoint type" passes the compliance suite, and that the page shows the current file.
 
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';

@@ -1,6 +1,5 @@
-// Everything around one endpoint as the worker gives it, with a record of all it said: samples against the
-// declarations, failures by side. Metrics that are not declared, tags that are not declared and wrong kinds are
-// complaints, whichever type made them.
+// Runs endpoints with the context that a worker provides, and records their samples and failures. Undeclared metrics,
+// undeclared tags and wrong metric kinds are collected as violations.
 
 import { tmpdir } from 'node:os';
 import { monotonicNowMs, wallNowMs } from '../../node/adapters/clock.ts';
@@ -15,20 +14,20 @@ export interface Harness {
   /** The failures with their fields. */
   readonly errors: Required<Pick<ErrorCount, 'cause' | 'example' | 'fields'>>[];
   readonly factory: EndpointFactory;
-  /** The values so far, by METRIC and by METRIC:VALUE of each tag. */
+  /** The values recorded so far, keyed by METRIC and by METRIC:VALUE for each tag. */
   readonly recorded: Map<string, number[]>;
-  /** Breaches of the declarations. */
+  /** Violations of the metric declarations. */
   readonly complaints: string[];
   readonly failures: string[];
   readonly broken: string[];
-  /** Lives that said it, however often. */
+  /** Returns the number of sessions that are currently joined. */
   readonly joined: () => number;
   readonly run: (graceMs: number) => Running;
   readonly close: () => Promise<void>;
 }
 
 export interface Running {
-  /** Resolves with how long it took from the abort (or null when it ended before), rejects as run() does. */
+  /** Resolves to the time from the abort to the end, or to null if it ended earlier. Rejects if run() does. */
   readonly ended: Promise<number | null>;
   readonly abort: (reason: 'leave' | 'drain' | 'now') => void;
 }

@@ -1,19 +1,19 @@
-// One behaviour for each endpoint type that the compliance suite can aim at any address: short timeouts, and something
-// to do when all is well. A new type adds itself here; the suite fails until it has.
+// One sample behavior per endpoint type, which the compliance suite can point at any address. Each has short timeouts
+// and does some work against a healthy target. The suite fails until a new type is added here.
 
 import { fileURLToPath } from 'node:url';
 import type { SystemPart } from '../support/parts.ts';
 
 export interface Sample {
-  /** `port` on 127.0.0.1 belongs to the nasty server. */
+  /** `port` is the misbehaving test server on 127.0.0.1. */
   readonly behavior: (port: number) => object;
-  /** A metric that must have been recorded when the target behaves. */
+  /** A metric that must be recorded against a healthy target. */
   readonly sign: string;
-  /** The type does not look at what the target says: rubbish is no failure to it. */
+  /** Set if the type ignores what the target sends, so garbage is not a failure. */
   readonly isConnectOnly?: boolean;
-  /** Sends datagrams only: there is no connection to be refused, and nobody there looks like silence. */
+  /** Set if the type sends only datagrams, so a missing server looks like silence instead of a refused connection. */
   readonly isDatagram?: boolean;
-  /** Beside the nasty server's port. */
+  /** Targets in addition to the test server's port. */
   readonly targets?: readonly string[];
   readonly needs?: readonly SystemPart[];
 }

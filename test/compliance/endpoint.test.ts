@@ -1,4 +1,4 @@
-// Runs the compliance suite over the registry: an endpoint type is tested because its file exists.
+// Runs the compliance suite for every endpoint type in the registry, so that a new type is tested automatically.
 
 import { expect, it } from 'vitest';
 import { loadEndpointTypes } from '../../node/runtime/registry.ts';
@@ -7,7 +7,7 @@ import { samples } from './endpoint-samples.ts';
 
 const types = await loadEndpointTypes();
 
-/** Its suite starts twenty Chromiums: test/long/browser.test.ts runs it. */
+/** Its suite starts twenty Chromium instances, so test/long/browser.test.ts runs it. */
 const ELSEWHERE = ['browser'];
 
 it('has a sample for every endpoint type', () => {

@@ -1,6 +1,6 @@
-// What every endpoint type must do, as one function over a type: called for each type in the registry by
-// endpoint.test.ts, and callable by whoever writes a type elsewhere. The target is a nasty server; nothing that it does
-// may be an exception, and nothing may be left behind.
+// The compliance suite for endpoint types. endpoint.test.ts runs it for each type in the registry, and authors of
+// external types can call it too. The target is a misbehaving server: nothing that it does may cause an exception or a
+// leak.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { EndpointType } from '../../node/endpoints/endpoint.ts';
@@ -10,10 +10,7 @@ import type { Sample } from './endpoint-samples.ts';
 import { moods, type NastyServer, startNastyServer } from './nasty-server.ts';
 
 const GRACE_MS = 1000;
-/**
- * A busy machine may notice the end of a grace a little late; an endpoint that ignores it takes the test's whole
- * timeout.
- */
+/** A busy machine may notice the end of a grace period slightly late. An endpoint that ignores it runs into the test's timeout. */
 const SLACK_MS = 700;
 const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -48,7 +45,7 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Sample):
       for (const metric of type.metrics) expect(metric.help.length, metric.name).toBeGreaterThan(5);
     });
 
-    it('does its work, and records only what it declares', async () => {
+    it('works against a healthy target, and records only declared metrics', async () => {
       await start();
       const running = Array.from({ length: 3 }, () => harness.run(GRACE_MS));
       await expect.poll(() => harness.recorded.has(sample.sign) && harness.joined() === 3, { timeout: 10_000, interval: 20 }).toBe(true);
@@ -93,9 +90,9 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Sample):
       },
     );
 
-    it.each(['resetting', 'garbage', 'half'] as const)("counts what a target that is %s does as the target's", async (mood) => {
+    it.each(['resetting', 'garbage', 'half'] as const)('attributes the errors of a target that is %s to the target', async (mood) => {
       server.mood = mood;
-      // A plain echo client may take garbage for its echo.
+      // A plain echo client may mistake garbage for its echo.
       const isTextBlind = sample.isConnectOnly || (type.type === 'exec' && mood !== 'resetting');
       await start();
       const running = harness.run(GRACE_MS);
@@ -105,7 +102,7 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Sample):
       expect(harness.broken).toEqual([]);
     });
 
-    it("counts a target that is not there as the target's", async () => {
+    it('attributes a missing server to the target', async () => {
       const { port } = server;
       await server.close();
       await start([`127.0.0.1:${port}`], port);
@@ -119,7 +116,7 @@ export function endpointCompliance(type: EndpointType<unknown>, sample: Sample):
       server = await startNastyServer();
     });
 
-    it('leaves no connection and no process behind when closed in the middle of its work', async () => {
+    it('leaks no connection or process when closed while running', async () => {
       const held = () => resources(/TCPSocketWrap|UDPWrap|TLSWrap|ProcessWrap/);
       const before = held();
       await start();

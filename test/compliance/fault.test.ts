@@ -1,5 +1,5 @@
-// What every fault type keeps, so that a new file in node/faults is tested because it exists. Nothing is broken here;
-// test/long/fault-types.test.ts does that.
+// The compliance suite for fault types, which covers every file in node/faults automatically. It injects no faults;
+// test/long/fault-types.test.ts does.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -17,7 +17,7 @@ describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) =
   const { example } = type;
   const keyed = typeof example === 'object' && !Array.isArray(example) ? { ...example } : {};
 
-  it('has an example, words for it, a schema for editors and a place in the manual', () => {
+  it('has an example, a description, a JSON schema and an entry in the manual', () => {
     expect(JSON.parse(JSON.stringify(example))).toEqual(example);
     expect(type.summary).toMatch(SENTENCE);
     expect(type.describe(type.options.parse(example))).toMatch(SENTENCE);
@@ -25,7 +25,7 @@ describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) =
     expect(new RegExp(`\`${name}[\`:]`).test(manual), 'docs/fault-types.md').toBe(true);
   });
 
-  it('refuses an unknown key, and refuses or describes odd values', () => {
+  it('rejects an unknown key, and rejects or describes unusual values', () => {
     expect(type.options.safeParse({ ...keyed, misspelt: 1 }).success).toBe(false);
     for (const odd of [...ODD, ...Object.keys(keyed).flatMap((key) => ODD.map((value) => ({ ...keyed, [key]: value })))]) {
       const parsed = type.options.safeParse(odd);
@@ -33,8 +33,8 @@ describe.each([...(await loadFaultTypes())])('the fault type %s', (name, type) =
     }
   });
 
-  it('is denied on a host until its type and what it reaches are named', () => {
+  it('is denied on a host until its type and its targets are allowed', () => {
     for (const file of [ONLY_WATCHING, scoutFileOf({ allow: { faults: [name] } })])
-      expect(refusalOf(file, faultOf(name, example), type)).toMatch(type.actor === 'scout' ? /allow\./ : /not carried out by scouts/);
+      expect(refusalOf(file, faultOf(name, example), type)).toMatch(type.actor === 'scout' ? /allow\./ : /not a fault that scouts apply/);
   });
 });

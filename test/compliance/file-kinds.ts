@@ -1,5 +1,5 @@
-// Every kind of file that people bring, with one good sample and the function of the product that reads it. A new kind
-// is one row here; the ways in which it may have been saved are file-variants.ts.
+// Lists every kind of user-supplied file, with a valid sample and the product function that reads it. A new kind is one
+// row here. file-variants.ts lists the ways in which a file may have been saved.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,9 +25,9 @@ import { csvText, type Samples } from './file-variants.ts';
 export interface FileKind {
   readonly name: string;
   readonly samples: Partial<Samples>;
-  /** What the product understands of it; throws what it says to the user. */
+  /** Returns the parsed content, or throws the message that the user would see. */
   readonly read: (bytes: Uint8Array) => unknown;
-  /** Ways of saving that are refused: name of the variant -> the cause that must be told, and what to do. */
+  /** The rejected variants by name, each with a pattern for the expected message and hint. */
   readonly refused?: Readonly<Record<string, RegExp>>;
 }
 
@@ -38,7 +38,7 @@ function understood<T>(result: Result<T>): T {
   throw told(result.problems);
 }
 
-/** For what is read by its path; only its owner can read it, as keys must be. */
+/** Adapts a reader that takes a path. The file is readable only by its owner, as keys must be. */
 const onDisk =
   <T>(read: (path: string) => T) =>
   async (bytes: Uint8Array): Promise<Awaited<T>> => {
@@ -121,7 +121,7 @@ function keyText(): string {
 
 const pair = selfSigned();
 
-/** Length, pitch and loudness: what a listener would notice. */
+/** Returns duration, pitch and level, the properties that a listener would notice. */
 function heard(bytes: Uint8Array): object {
   const read = readWav(bytes);
   if (!read.ok) throw new Error(read.failure.detail);

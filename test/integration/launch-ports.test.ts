@@ -1,5 +1,5 @@
-// The ports at which rented machines reach this computer: the same each time, the next ones for a second launch, and
-// none but the named one when one was named.
+// Tests the ports that cloud instances use to reach this machine: the default pair, the next pair for a concurrent
+// launch, and explicitly requested ports without fallback.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -27,8 +27,8 @@ async function serve(asked: AskedPorts): Promise<{ mesh: number; bundle: number 
   return { mesh: served.value.meshPort, bundle: served.value.server.port };
 }
 
-it('are a pair that the next launch finds taken', async () => {
-  // At the same moment, as from one script.
+it('concurrent launches get different port pairs', async () => {
+  // Start both concurrently, as a script would.
   const both = await Promise.all([serve({ isFar: true }), serve({ isFar: true })]);
   const pairs = both.flatMap((each) => (typeof each === 'string' ? [] : [each]));
   expect(pairs).toHaveLength(2);
@@ -37,7 +37,7 @@ it('are a pair that the next launch finds taken', async () => {
   expect(await portsFinding()).toMatchObject({ isOk: true, detail: expect.stringMatching(/TCP 40\d\d and 40\d\d/) });
 });
 
-it('are those that were named, or none', async () => {
+it('explicitly requested ports have no fallback', async () => {
   const first = await serve({ isFar: false });
   if (typeof first === 'string') throw new Error(first);
   expect(first.mesh).toBe(0);
@@ -46,8 +46,8 @@ it('are those that were named, or none', async () => {
 
 it.each([
   [MESH_PORT, BUNDLE_PORT, {}, /join at h:4001: both must be open \(TCP\)$/],
-  [4003, 4004, {}, /from h:4004 .*4001 or 4002 is taken here$/],
+  [4003, 4004, {}, /from h:4004 .*4001 or 4002 is already in use$/],
   [4003, 4004, { meshPort: 4003 }, /open \(TCP\)$/],
-])('are told, and why they are others than the last time: %i and %i', (mesh, bundle, asked, line) => {
+])('prints ports %i and %i, with the reason if they are not the defaults', (mesh, bundle, asked, line) => {
   expect(portsLine('h', mesh, bundle, asked)).toMatch(line);
 });

@@ -1,5 +1,5 @@
-// A launch over two vendors at once, as a user does it: hosts that exist already, over a real sshd, and stand-ins on
-// this computer. One swarm, one verdict, and nothing left on a host.
+// Tests a launch across two providers: existing hosts through a real sshd, and local mock instances. They must form one
+// swarm, produce one verdict, and leave nothing on the hosts.
 
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -34,7 +34,7 @@ describe.skipIf(sshd.isMissing)(sshd.title('launch over ssh and local'), { timeo
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it.skipIf(long.isMissing)(long.title('makes one swarm of both'), async () => {
+  it.skipIf(long.isMissing)(long.title('forms one swarm across both providers'), async () => {
     const hosts = HOSTS.slice(0, 2).map((host) => ({
       host,
       user: userInfo().username,
@@ -72,7 +72,7 @@ shards: { endpoints: 1 }
     child.stderr.on('data', (bytes) => (stderr += bytes));
     const code = await new Promise((done) => child.once('close', done));
     expectPassed(code, stdout, stderr);
-    expect(stderr).toContain('all 3 machines have ended');
+    expect(stderr).toContain('all 3 instances have terminated');
     const summary = JSON.parse(stdout) as Summary;
     const load = summary.nodes.filter(({ role }) => role === 'load');
     expect(load.map(({ labels }) => `${labels.vendor} ${labels.region}`).sort()).toEqual(['local here', 'ssh lab', 'ssh lab']);

@@ -1,7 +1,5 @@
-// A launch as a user does it, on machines of the local cloud: two regions become one swarm, the run passes and nothing
-// is left; a launcher killed with -9 leaves machines that end by themselves and a record from which `reap` finds
-// nothing more to do; mistakes are told before anything starts; a machine whose program hangs is ended by its kill
-// timer.
+// End-to-end tests of `launch` on the local cloud provider: multi-region swarms, committees, artifacts, cleanup after
+// the launcher is killed, argument validation, and the kill timer.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
@@ -22,7 +20,7 @@ import { until } from '../support/until.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
 const need = needs('curl', 'python3');
-/** The built program: from its sources each launch would build it anew (test/integration/launch-ssh.test.ts does). */
+/** Use the prebuilt program, because each launch from source would rebuild it. launch-ssh.test.ts covers that path. */
 const programFolder = mkdtempSync(join(tmpdir(), 'quilt-launch-program-'));
 const entry = join(programFolder, 'quilt-swarm.mjs');
 beforeAll(() => linkProgram(programFolder), BUILD_MS_MAX);
@@ -33,7 +31,7 @@ let environment: Record<string, string>;
 
 let target: Server;
 
-/** The least load that there is: the machines are what is tested. */
+/** Minimal load, because these tests are about the instances. */
 const scenario = (seconds: number): string => `name: launched
 targets:
   api: http://127.0.0.1:${(target.address() as AddressInfo).port}
@@ -54,7 +52,7 @@ const openLocal = async (): Promise<Cloud> => {
     sleep: (ms) => new Promise((wake) => setTimeout(wake, ms)),
     random: () => 0.5,
   });
-  if (!opened.ok) throw new Error('the local cloud did not open');
+  if (!opened.ok) throw new Error('failed to open the local cloud provider');
   return opened.value;
 };
 
@@ -67,7 +65,7 @@ async function alive(cloud: Cloud): Promise<number> {
   return count;
 }
 
-/** The TCP ports on which a process listens, in hexadecimal (proc(5)). */
+/** Returns the TCP ports that a process listens on, in hexadecimal (proc(5)). */
 function listeningPorts(pid: number): string[] {
   const links = readdirSync(`/proc/${pid}/fd`).map((fd) => readlinkSync(`/proc/${pid}/fd/${fd}`));
   return ['tcp', 'tcp6']
@@ -130,9 +128,9 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-// Several programs start, form and end, one after another.
+// Several processes start, form a swarm and exit in sequence, so the timeout is long.
 describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () => {
-  it.skipIf(long.isMissing)(long.title('makes one swarm of machines in two regions, runs, and leaves nothing'), async () => {
+  it.skipIf(long.isMissing)(long.title('forms one swarm across two regions, runs, and cleans up'), async () => {
     writeFileSync(join(folder, 'short.yaml'), scenario(3));
     const { code, stderr, stdout } = await start(
       'launch',
@@ -147,7 +145,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
       '--console',
     ).ended;
     expectPassed(code, stdout, stderr);
-    expect(stderr).toContain('all 3 machines have ended');
+    expect(stderr).toContain('all 3 instances have terminated');
     expect(stderr).toMatch(/^console: http:\/\/127\.0\.0\.1:\d+\/login#/m);
     const summary = JSON.parse(stdout) as Summary;
     expect(summary.nodes.map(({ role, labels }) => `${role} ${labels.region ?? 'here'}`).sort()).toEqual([
@@ -155,18 +153,18 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     ]);
     expect(await alive(await openLocal())).toBe(0);
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
-    // The machines went because their nodes had left, and were not told to.
+    // The instances powered off because their nodes exited, without a terminate request.
     const names = readdirSync(join(folder, 'machines'));
     const logs = names.map((name) => readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8'));
     for (const log of logs) expect(log).toContain('the end, exit 0: power off');
-    // The program came in blocks, and not all of them to both from the seed.
+    // The bundle was distributed in blocks, and some blocks came from a peer instead of the seed.
     const spread = logs.map((log) =>
       (/spread: all (\d+) blocks in .* s, (\d+) of them from the seed/.exec(log) ?? []).slice(1).map(Number),
     );
     const [blocks, fromSeed] = [0, 1].map((index) => spread.reduce((sum, counts) => sum + (counts[index] ?? Number.NaN), 0));
     expect(blocks).toBeGreaterThan(2);
     expect(fromSeed).toBeLessThan(blocks as number);
-    // The program is 150 MB, and goes with its machine.
+    // The bundle is 150 MB and is deleted with its instance.
     const programs = names.flatMap((name) =>
       ['runtime', 'dist'].filter((part) => existsSync(join(folder, 'machines', name, 'machine', part))),
     );
@@ -176,7 +174,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     expect(entries).toContain('"region":"us"');
   });
 
-  it('with a committee accepts no connection, and gets the whole report after it was paused across the end of the run', async () => {
+  it('with a committee, listens on no port and gets the full report after being paused past the end of the run', async () => {
     writeFileSync(join(folder, 'short.yaml'), scenario(4));
     const { child, said, ended } = start(
       'launch',
@@ -191,10 +189,10 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
       '--out',
       'csv=rows.csv',
     );
-    await until('the run', () => said().includes('running 00:') || child.exitCode !== null, 90_000);
+    await until('the run has started', () => said().includes('running 00:') || child.exitCode !== null, 90_000);
     child.kill('SIGSTOP');
     expect(listeningPorts(child.pid as number), said()).toEqual([]);
-    // The provider lists them until the launcher, their parent, has collected their exit status.
+    // The provider lists the instances until their parent process, the launcher, has collected their exit status.
     const poweredOff = (): number =>
       readdirSync(join(folder, 'machines')).filter((name) =>
         readFileSync(join(folder, 'machines', name, 'machine', 'boot.log'), 'utf8').includes('exit 0: power off'),
@@ -205,7 +203,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     const { code, stdout, stderr } = await ended;
     expectPassed(code, stdout, stderr);
     expect(stderr).toContain('the committee has taken over');
-    expect(stderr).toContain('all 5 machines have ended');
+    expect(stderr).toContain('all 5 instances have terminated');
     const summary = JSON.parse(stdout) as Summary;
     expect(summary.nodes.filter(({ role }) => role === 'load')).toHaveLength(2);
     const startedRows = [...readFileSync(join(folder, 'rows.csv'), 'utf8').matchAll(/^ep_started,\d+,(\d+)/gm)];
@@ -216,16 +214,16 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
   });
 
-  /** Kills `lost` of the three members once the load has run for some seconds. */
+  /** Kills `lost` of the three committee members after the load has run for a few seconds. */
   async function loseMembers(lost: number): Promise<Ended> {
     writeFileSync(join(folder, 'long.yaml'), scenario(600));
     const { child, said, ended } = start('launch', 'long.yaml', '--on', 'local:eu:c1=1', '--committee', '3', '--json');
-    await until('the run', () => /running 00:(0[4-9]|[1-5])/.test(said()) || child.exitCode !== null, 90_000);
+    await until('the run has started', () => /running 00:(0[4-9]|[1-5])/.test(said()) || child.exitCode !== null, 90_000);
     const members = readMachines(join(folder, 'machines')).filter(({ orderId }) => orderId.startsWith('local-c'));
     for (const member of members.slice(0, lost)) endMachine(member, 'SIGKILL');
     const result = await ended;
     expect(result.code, result.stderr).toBe(112);
-    expect(result.stderr).toContain('all 4 machines have ended');
+    expect(result.stderr).toContain('all 4 instances have terminated');
     expect(await alive(await openLocal())).toBe(0);
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
     return result;
@@ -244,11 +242,11 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     },
   );
 
-  it.skipIf(long.isMissing)(long.title('says why there is no report when the whole committee is lost'), async () => {
-    expect((await loseMembers(3)).stderr).toContain('with --artifacts, the measurements outlast the instances');
+  it.skipIf(long.isMissing)(long.title('explains why there is no report when the whole committee is lost'), async () => {
+    expect((await loseMembers(3)).stderr).toContain('use --artifacts to keep the measurements after the instances terminate');
   });
 
-  it('has the evidence of its machines in a folder here', async () => {
+  it('collects the artifacts of its instances in a local folder', async () => {
     writeFileSync(join(folder, 'short.yaml'), scenario(2));
     const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', 'dir:store')
       .ended;
@@ -257,7 +255,7 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
   });
 
   it.skipIf(long.isMissing)(
-    long.title('runs on when its machines have no credentials for the bucket, and reports what is missing'),
+    long.title('continues when its instances have no bucket credentials, and reports the missing artifacts'),
     async () => {
       const lab = await openFauxqsLab();
       const secret = 's3cr3t-of-the-operator';
@@ -267,31 +265,31 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
       const { code, stderr, stdout } = await start('launch', 'short.yaml', '--on', 'local:eu:c1=2', '--json', '--artifacts', address).ended;
       await lab.close();
       expectPassed(code, stdout, stderr);
-      expect(stderr).toContain('all 2 machines have ended');
+      expect(stderr).toContain('all 2 instances have terminated');
       const summary = JSON.parse(stdout) as Summary;
       expect(summary.artifacts?.files).toBeGreaterThan(0);
       const load = summary.nodes.filter(({ role }) => role === 'load').map(({ node }) => node);
       expect(summary.artifacts?.gaps.map(({ kind, node }) => [kind, node]).sort()).toEqual(load.map((node) => ['no-list', node]).sort());
       for (const machine of readdirSync(join(folder, 'machines'))) {
         const said = readFileSync(join(folder, 'machines', machine, 'machine', 'boot.log'), 'utf8');
-        expect(said).toContain('artifacts stay on this machine');
+        expect(said).toContain('artifacts remain on this machine');
         expect(said).toContain('AWS_ACCESS_KEY_ID');
         expect(said).toContain('exit 0: power off');
       }
-      // The address is told to the machines, the secret is not.
+      // The instances receive the bucket URL but not the secret.
       const holders = (text: string): string => spawnSync('grep', ['-rlF', text, join(folder, 'machines')]).stdout.toString();
       expect(holders(address)).toContain('.sh');
       expect(holders(secret)).toBe('');
     },
   );
 
-  it('that is killed leaves machines that end by themselves, and a record that reap clears from any folder', async () => {
+  it('when killed, leaves self-terminating instances and a record that reap clears from any folder', async () => {
     writeFileSync(join(folder, 'long.yaml'), scenario(600));
     const { child, said } = start('launch', 'long.yaml', '--on', 'local:eu:c1=2');
-    await until('the run', () => said().includes('running 00:'), 60_000);
+    await until('the run has started', () => said().includes('running 00:'), 60_000);
     child.kill('SIGKILL');
     const cloud = await openLocal();
-    await until('machines without a coordinator have ended', async () => (await alive(cloud)) === 0, 60_000);
+    await until('instances without a coordinator have terminated', async () => (await alive(cloud)) === 0, 60_000);
     const [record] = readdirSync(join(folder, '.quilt', 'launches'));
     const runId = record?.replace('.json', '') ?? '';
     const told = `run ${runId}: nothing is left in local eu`;
@@ -299,13 +297,13 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
     expect(readdirSync(join(folder, '.quilt', 'launches'))).toEqual([]);
   });
 
-  it('tells every mistake before anything starts', async () => {
+  it('reports invalid arguments before starting anything', async () => {
     writeFileSync(join(folder, 'short.yaml'), scenario(3));
     const cases: [string[], string][] = [
       [['--on', 'loca:eu:c1=1'], 'did you mean local?'],
-      [['--on', 'local:eu:m5.large=1'], "no machine type 'm5.large'"],
+      [['--on', 'local:eu:m5.large=1'], "no instance type 'm5.large'"],
       [['--on', 'local:eu:c1=1@spot'], 'no spot market'],
-      [[], 'At least one --on'],
+      [[], 'at least one --on'],
       [['--on', 'local:eu:c1=1', '--committee', '3', '--seed-on', 'local:eu:c1=1'], 'the committee cannot be placed'],
       [['--on', 'local:eu:c1=1', '--min-nodes', '2'], 'the swarm expects only 1 node'],
     ];
@@ -317,10 +315,10 @@ describe.skipIf(need.isMissing)(need.title('launch'), { timeout: 120_000 }, () =
   });
 });
 
-describe.skipIf(need.isMissing)(need.title('a machine of the local cloud'), { timeout: 120_000 }, () => {
-  it('is ended by its kill timer when its program hangs', async () => {
+describe.skipIf(need.isMissing)(need.title('a local cloud instance'), { timeout: 120_000 }, () => {
+  it('is terminated by its kill timer when its program hangs', async () => {
     const cloud = await openLocal();
-    // Nobody listens there: the boot script tries for a minute, and its timer is shorter.
+    // Nothing listens on this port. The boot script retries for a minute, so the kill timer fires first.
     const userData = bootScript({
       ticket: 't',
       bundleUrls: ['http://127.0.0.1:9/bundle'],
@@ -347,6 +345,6 @@ describe.skipIf(need.isMissing)(need.title('a machine of the local cloud'), { ti
     };
     const launched = await cloud.launch(order, new AbortController().signal);
     expect(launched).toMatchObject({ refusals: [], instances: [{ state: 'running' }, { state: 'running' }] });
-    await until('the kill timers', async () => (await alive(cloud)) === 0, 60_000);
+    await until('the kill timers have fired', async () => (await alive(cloud)) === 0, 60_000);
   });
 });

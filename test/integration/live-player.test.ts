@@ -1,5 +1,5 @@
-// hls.js in Chromium plays what the target generates and what nginx serves: the two streams that viewers are tested
-// against, and the judge that tells what a person would have seen.
+// Plays the test target's stream and an nginx stream with hls.js in Chromium. This validates the two streams that the
+// viewer tests use, with a real player as the reference.
 
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -25,7 +25,7 @@ describe.skipIf(parts.isMissing)(parts.title('a browser plays'), () => {
     await target?.stop();
   });
 
-  test("the target's stream, and its colour tells the rendition", async () => {
+  test("the test target's stream, whose color identifies the rendition", async () => {
     const config = { startLevel: 0, capLevelToPlayerSize: true };
     const played = await playHls(browser, `${target.url}/vod-cuts/master.m3u8`, { seconds: 1, config });
     expect(played.errors.filter((error) => error.startsWith('!'))).toEqual([]);
@@ -36,7 +36,7 @@ describe.skipIf(parts.isMissing)(parts.title('a browser plays'), () => {
     expect(blue).toBeGreaterThan(Math.max(red, green));
   });
 
-  test('the stream of nginx, over HTTP/2', async () => {
+  test('the nginx stream over HTTP/2', async () => {
     const server = await startLiveServer();
     try {
       const played = await playHls(browser, `${server.secure.url}/cmaf/master.m3u8`, { seconds: 1 });

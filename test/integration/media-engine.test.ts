@@ -1,4 +1,5 @@
-// The packet engine over real sockets on loopback, on each network: what streams send is what their peers measure.
+// Tests the packet engine over loopback sockets with each network implementation. Receivers must measure exactly what
+// senders sent.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
@@ -18,7 +19,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     return lab;
   };
 
-  it('carries a call both ways, with its quality measured and reported', async () => {
+  it('carries a bidirectional call and reports its quality', async () => {
     const { engine, stream, series } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
     const b = await engine.openPort({ host: HOST, isMuxed: true });
@@ -45,7 +46,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     expect([...series.rejections]).toEqual([]);
   });
 
-  it('tells streams apart that share ports and addresses, by the SSRC told or by their own come back', async () => {
+  it('demultiplexes streams that share an address by signaled SSRC or by their own echoed SSRC', async () => {
     const { engine, stream, network } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
     const b = await engine.openPort({ host: HOST, isMuxed: true });
@@ -61,10 +62,10 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     const all = [...told.flat(), ...echoed];
     await until('all have received', () => all.every((each) => each.totals().packetsReceived >= 10));
     for (const each of all) expect(each.totals()).toMatchObject({ lost: 0, duplicates: 0 });
-    await until('echoed reports tell the round trip', () => echoed.every((each) => each.totals().roundTripMs !== null));
+    await until('echoed reports yield a round-trip time', () => echoed.every((each) => each.totals().roundTripMs !== null));
   });
 
-  it('opens pairs of an even port for RTP and the next for RTCP', async () => {
+  it('opens port pairs: an even port for RTP and the next for RTCP', async () => {
     const { engine, stream, series } = start();
     const open = () => engine.openPort({ host: HOST, isMuxed: false });
     const a = await open();
@@ -76,30 +77,30 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     const remote = (port: typeof a) => ({ remote: { host: HOST, port: port.rtp.port, rtcpPort: port.rtcp.port, ssrc: null } });
     stream(a, b.rtp, remote(b));
     stream(b, a.rtp, remote(a));
-    await until('round trips are known', () => series.values.roundTripMs.length >= 2);
+    await until('round-trip times are measured', () => series.values.roundTripMs.length >= 2);
     expect([...series.rejections]).toEqual([]);
   });
 
-  it('protects and opens SRTP, and refuses what is not authentic', async () => {
+  it('encrypts and decrypts SRTP, and rejects packets that fail authentication', async () => {
     const { engine, stream, series } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
     const b = await engine.openPort({ host: HOST, isMuxed: true });
     const one = stream(a, b.rtp, { firstSequence: 5, srtp: { send: key(1), receive: key(2) } });
     const two = stream(b, a.rtp, { firstSequence: 5, srtp: { send: key(2), receive: key(1) } });
-    await until('both received, and reports came through', () => series.values.roundTripMs.length >= 2);
+    await until('both sides received media and reports', () => series.values.roundTripMs.length >= 2);
     expect(one.totals()).toMatchObject({ lost: 0 });
     expect(two.totals().packetsReceived).toBeGreaterThan(2);
     engine.flush();
     expect([...series.rejections]).toEqual([]);
     one.close();
     stream(a, b.rtp, { srtp: { send: key(3), receive: key(2) } });
-    await until('the wrong key is noticed', () => {
+    await until('the wrong key is detected', () => {
       engine.flush();
       return (series.rejections.get('auth') ?? 0) > 3;
     });
   });
 
-  it('takes comfort noise and other types that were not agreed on for no loss', async () => {
+  it('does not count comfort noise or unnegotiated payload types as loss', async () => {
     const { engine, stream, series, network } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
     const phone = await network.open({ host: HOST, port: 0, onPacket: () => {} });
@@ -113,13 +114,13 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
       packet.writeUInt32BE(7, 8);
       phone.send(packet, a.rtp);
     }
-    await until('they are in', () => one.totals().packetsReceived >= 19);
+    await until('the packets have arrived', () => one.totals().packetsReceived >= 19);
     engine.flush();
     expect(one.totals()).toMatchObject({ lost: 0 });
     expect([...series.rejections]).toEqual([['payload-type', 2]]);
   });
 
-  it('sends digits in place of audio, and hears them once each', async () => {
+  it('sends DTMF digits in place of audio and detects each once', async () => {
     const { engine, stream } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
     const b = await engine.openPort({ host: HOST, isMuxed: true });
@@ -132,14 +133,14 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     await until('audio flows', () => two.totals().packetsReceived > 3);
     const endMs = one.sendDtmf('42#', { durationMs: 60, gapMs: 40 });
     expect(one.sendDtmf('1', { durationMs: 60, gapMs: 40 })).toBeCloseTo(endMs + 100, 5);
-    await until('all are heard', () => heard.length === 4);
+    await until('all digits are detected', () => heard.length === 4);
     expect(heard).toEqual(['4 60', '2 60', '# 60', '1 60']);
     await until('audio flows again', () => monotonicNowMs() > endMs + 300);
     expect(two.totals()).toMatchObject({ lost: 0, duplicates: 0 });
     expect(two.totals().jitterMs).toBeLessThan(20);
   });
 
-  it('holds, resumes, mutes and moves to another address without calling any of it loss', async () => {
+  it('does not count hold, resume, mute or an address change as loss', async () => {
     const { engine, stream } = start();
     const open = () => engine.openPort({ host: HOST, isMuxed: true });
     const a = await open();
@@ -152,7 +153,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     two.setReceiving(false);
     const held = two.totals().packetsReceived;
     const sentBefore = one.totals().packetsSent;
-    await until('the other side goes on', () => one.totals().packetsSent > sentBefore + 5);
+    await until('the other side keeps sending', () => one.totals().packetsSent > sentBefore + 5);
     expect(two.totals().packetsReceived).toBe(held);
     two.setReceiving(true);
     await until('audio flows again', () => two.totals().packetsReceived > held + 3);
@@ -161,14 +162,14 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     await new Promise((resolve) => setTimeout(resolve, 100));
     expect(one.totals().packetsSent).toBe(muted);
     one.setSending(true);
-    await until('it goes on', () => one.totals().packetsSent > muted + 3);
+    await until('sending resumes', () => one.totals().packetsSent > muted + 3);
     one.retarget({ host: HOST, port: c.rtp.port, rtcpPort: null, ssrc: null });
-    await until('it arrives at the new place', () => three.totals().packetsReceived > 3);
+    await until('audio arrives at the new address', () => three.totals().packetsReceived > 3);
     expect(two.totals().lost).toBe(0);
     expect(three.totals().lost).toBe(0);
   });
 
-  it('tells of a peer that fell silent before the end, and not of one that is not listened to', async () => {
+  it('reports a trailing gap when a peer goes silent, unless receiving is disabled', async () => {
     const { engine, stream, series } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
     const b = await engine.openPort({ host: HOST, isMuxed: true });
@@ -186,7 +187,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     expect(told).toHaveLength(1);
   });
 
-  it('counts strangers and rubbish by kind, and measures on', async () => {
+  it('counts unknown senders and malformed packets by kind, and keeps measuring', async () => {
     const { engine, stream, series, network } = start();
     const b = await engine.openPort({ host: HOST, isMuxed: true });
     const peer = await network.open({ host: HOST, port: 0, onPacket() {} });
@@ -224,31 +225,31 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     });
     expect(new Map([...series.rejections].sort())).toEqual(new Map([...expected].sort()));
     expect(series.sums).toMatchObject({ duplicates: 1, reordered: 1, packetsReceived: 6 });
-    expect(b.stranger()).toBe(`RTP came from ${HOST}:${stranger.local.port}, which nobody told us of`);
+    expect(b.stranger()).toBe(`RTP arrived from ${HOST}:${stranger.local.port}, which was not signaled`);
   });
 
-  it('keeps to one source while it lives, however many a bridge forwards, and takes another when it has gone silent', async () => {
+  it('stays with one source while it is active, and switches to another when it goes silent', async () => {
     const { engine, stream, series } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
     const b = await engine.openPort({ host: HOST, isMuxed: true });
     const receiver = stream(b, a.rtp, { script: null });
     const first = stream(a, b.rtp);
-    await until('one is heard', () => receiver.totals().packetsReceived > 3);
+    await until('the first source is received', () => receiver.totals().packetsReceived > 3);
     const second = stream(a, b.rtp);
-    await until('both speak', () => second.totals().packetsSent > 20);
+    await until('both sources are sending', () => second.totals().packetsSent > 20);
     engine.flush();
     expect(series.rejections.get('ssrc')).toBeGreaterThan(10);
     expect(series.rejections.has('ssrc-change')).toBe(false);
     const heard = receiver.totals().packetsReceived;
     first.setSending(false);
-    await until('the other is heard', () => {
+    await until('the second source is received', () => {
       engine.flush();
       return series.rejections.get('ssrc-change') === 1 && receiver.totals().packetsReceived > heard + 3;
     });
     expect(receiver.totals()).toMatchObject({ lost: 0, duplicates: 0 });
   });
 
-  it('sends nothing after its RTCP BYE, and measures what comes in until it is closed', async () => {
+  it('sends nothing after its RTCP BYE, and measures incoming packets until closed', async () => {
     const { engine, stream, network } = start();
     const a = await engine.openPort({ host: HOST, isMuxed: true });
     const came: number[] = [];
@@ -258,7 +259,7 @@ describe.each(networkKinds)('the packet engine over %s', (kind) => {
     leaving.sendBye();
     leaving.sendBye();
     const { packetsSent } = leaving.totals();
-    await until('the report with BYE came', () => came.at(-1) === SENDER_REPORT);
+    await until('the report with BYE has arrived', () => came.at(-1) === SENDER_REPORT);
     const count = came.length;
     for (const sequence of [1, 2]) peer.send(Buffer.from([0x80, 0, 0, sequence, 0, 0, 0, 0, 0, 0, 0, 9]), a.rtp);
     await until('the rest is received', () => leaving.totals().packetsReceived === 2);

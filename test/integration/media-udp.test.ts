@@ -1,5 +1,5 @@
-// The contract of UDP networks, run over each of them on loopback: whoever codes against udp.ts and packet-batch.ts
-// finds the same behaviour in both.
+// Contract tests for the UDP network implementations, run on loopback. Both must implement udp.ts and packet-batch.ts
+// identically.
 
 import { afterEach, describe, expect, it } from 'vitest';
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
@@ -34,7 +34,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
   };
   afterEach(() => network.close());
 
-  it.each(['127.0.0.1', '::1'])('carries datagrams both ways over %s, with the sender known and the time of arrival', async (host) => {
+  it.each(['127.0.0.1', '::1'])('carries datagrams both ways over %s, with sender address and arrival time', async (host) => {
     make();
     const a = await hear(host);
     const b = await hear(host);
@@ -46,23 +46,23 @@ describe.each(kinds)('UDP network %s', (kind) => {
     expect(b.heard[0]?.atMs).toBeGreaterThanOrEqual(sentMs - 1);
     expect(b.heard[0]?.atMs).toBeLessThanOrEqual(monotonicNowMs());
     b.socket.send(Buffer.from('back'), b.heard[0]?.from as NetAddress);
-    await until('the answer arrives', () => a.heard.length === 1);
+    await until('the response arrives', () => a.heard.length === 1);
     expect(network.counters()).toMatchObject({ packetsSent: 2, packetsReceived: 2, receiveDrops: 0 });
   });
 
-  it('sends trains that arrive as the packets they were', async () => {
+  it('sends packet trains that arrive as the original packets', async () => {
     make().setSink({ packet() {}, unsent() {} });
     const sender = await network.openPackets({ host: '127.0.0.1', port: 0, tag: 0, sendsTrains: true });
     const [one, other] = [await hear('127.0.0.1'), await hear('127.0.0.1')];
     const sizes = [300, 300, 299, 299, 300, 0, 300, 20, 20, ...new Array<number>(50).fill(1_452), 1_453, 1_453, 300];
     const texts = sizes.map((size, index) => String.fromCharCode(index).repeat(size));
     for (const { socket } of [one, other]) for (const text of texts) sender.send(Buffer.from(text), socket.local);
-    await until('all have come', () => one.heard.length + other.heard.length === 2 * texts.length);
+    await until('all have arrived', () => one.heard.length + other.heard.length === 2 * texts.length);
     for (const { heard } of [one, other]) expect(heard.map(({ text }) => text)).toEqual(texts);
     expect(network.counters().packetsSent).toBe(2 * texts.length);
   });
 
-  it('copies what is sent and keeps its order, through more than one batch', async () => {
+  it('copies outgoing data and preserves its order across batches', async () => {
     make();
     const a = await hear('127.0.0.1');
     const b = await hear('127.0.0.1');
@@ -77,7 +77,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
     expect(b.heard.map(({ text }) => text)).toEqual(expected);
   });
 
-  it('carries an empty datagram and one of the largest', async () => {
+  it('carries an empty datagram and a maximum-size datagram', async () => {
     make();
     const a = await hear('127.0.0.1');
     const b = await hear('127.0.0.1');
@@ -87,26 +87,26 @@ describe.each(kinds)('UDP network %s', (kind) => {
     expect(b.heard.map(({ text }) => text.length)).toEqual([0, 65_507]);
   });
 
-  it('tells why a socket cannot be had, with a code', async () => {
+  it('rejects with an error code when a socket cannot be opened', async () => {
     make();
     const { socket } = await hear('127.0.0.1');
     const opening = async (host: string, port: number) => network.open({ host, port, onPacket() {} });
     await expect(opening('127.0.0.1', socket.local.port)).rejects.toMatchObject({ code: 'EADDRINUSE' });
     await expect(opening('192.0.2.1', 0)).rejects.toMatchObject({ code: 'EADDRNOTAVAIL' });
-    await expect(opening('localhost', 0)).rejects.toThrow('no IP literal');
+    await expect(opening('localhost', 0)).rejects.toThrow('not an IP literal');
   });
 
-  it('counts what the kernel refuses to send', async () => {
+  it('counts sends that the kernel rejects', async () => {
     make();
     const { socket } = await hear('127.0.0.1');
-    // A socket of IPv4 has no way to IPv6.
+    // An IPv4 socket cannot send to an IPv6 address.
     socket.send(Buffer.from('lost'), network.address('::1', 9));
     await until('it is counted', () => network.counters().sendFailures.size > 0);
     expect([...network.counters().sendFailures.values()]).toEqual([1]);
     expect(network.counters().packetsSent).toBe(0);
   });
 
-  it('interns addresses, whatever the spelling', () => {
+  it('interns addresses regardless of notation', () => {
     const { address } = make();
     expect(address('127.0.0.1', 5060)).toBe(address('127.0.0.1', 5060));
     expect(address('::1', 5060)).toBe(address('0:0:0:0:0:0:0:1', 5060));
@@ -122,7 +122,7 @@ describe.each(kinds)('UDP network %s', (kind) => {
       expect(() => address(host, port)).toThrow(TypeError);
   });
 
-  it("takes the engine's packets: a header in front of a stored payload, senders by index, strangers as -1", async () => {
+  it('sends a header plus a stored payload, and reports senders by index or -1 if unknown', async () => {
     make();
     const packets: { tag: number; bytes: string; from: number }[] = [];
     network.setSink({
@@ -141,18 +141,18 @@ describe.each(kinds)('UDP network %s', (kind) => {
     const other = createUdpNetwork({ nowMs: monotonicNowMs, kind });
     const stranger = await other.open({ host: '127.0.0.1', port: 0, onPacket() {} });
     stranger.send(new Uint8Array(3_000), other.address('127.0.0.1', receiver.local.port));
-    await until('the strange packet arrives', () => packets.length === 2);
+    await until('the packet from the unknown sender arrives', () => packets.length === 2);
     expect(packets[1]?.from).toBe(-1);
     other.close();
   });
 
-  it('sleeps when nothing is open, and wakes for parts of the turn', async () => {
+  it('sleeps when no socket is open, and wakes for registered turn callbacks', async () => {
     make();
     let turns = 0;
     const leave = network.joinTurns((nowMs) => (++turns < 3 ? nowMs + 2 : Number.POSITIVE_INFINITY));
-    await until('three turns were made', () => turns === 3);
+    await until('three turns have run', () => turns === 3);
     network.wake();
-    await until('a fourth', () => turns === 4);
+    await until('a fourth turn has run', () => turns === 4);
     leave();
     network.turn();
     expect(turns).toBe(4);

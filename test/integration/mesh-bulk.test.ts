@@ -1,9 +1,10 @@
-// After much at once the mesh goes on: the cipher of the swarm key lost its memory to whoever had needed more of it.
+// Regression test: the mesh must keep working after a large transfer. Growing the WebAssembly memory must not
+// invalidate the buffers of the swarm key cipher.
 
 import { expect, it } from 'vitest';
 import { startMesh } from '../support/mesh-kit.ts';
 
-it('a mesh that has sent a large answer lives on', async () => {
+it('the mesh keeps working after sending a large response', async () => {
   const large = new Uint8Array(40 * 1024 * 1024).fill(7);
   const other = await startMesh({ request: (_from, protocol, bytes) => Promise.resolve(protocol === 'blob' ? large : bytes) });
   const one = await startMesh();

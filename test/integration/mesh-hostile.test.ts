@@ -1,6 +1,5 @@
-// Hostile bytes at every door of the mesh: from a stranger on raw TCP, and from an insider that holds the swarm key and
-// speaks libp2p. What counts each time is that the rubbish is refused and counted, that nothing of it reaches a
-// handler, and that an honest peer is still served.
+// Sends malformed input to each mesh protocol, both from an outsider over raw TCP and from an insider with the swarm
+// key. The input must be rejected and counted, must never reach a handler, and must not affect well-behaved peers.
 
 import { randomBytes } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
@@ -21,7 +20,7 @@ afterEach(async () => {
   await Promise.all(cleanups.splice(0).map((cleanup) => cleanup()));
 });
 
-/** A TCP connection to the mesh's port that says what it likes and does not mind being cut. */
+/** Opens a raw TCP connection to the mesh port and ignores resets. */
 async function stranger(target: Recorded): Promise<Socket> {
   const [, , , , port] = (target.mesh.addresses()[0] ?? '').split('/');
   const socket = connect(Number(port), '127.0.0.1');
@@ -31,7 +30,7 @@ async function stranger(target: Recorded): Promise<Socket> {
   return socket;
 }
 
-/** A bare libp2p node with the right keys, connected to the mesh. */
+/** Starts a bare libp2p node with valid keys and connects it to the mesh. */
 async function insider(target: Recorded): Promise<Host> {
   const init = { privateKey: randomBytes(32), swarmKey: SWARM_KEY, swarmId: SWARM_ID, listen: [], seeds: [], handlers: undefined as never };
   const host = await createHost(init, { ...DEFAULT_MESH_LIMITS, gossipBytesMax: 64 * 1024 * 1024 }, [ENTRIES], {});
@@ -41,7 +40,7 @@ async function insider(target: Recorded): Promise<Host> {
   return host;
 }
 
-/** Opens a stream of the protocol and sends the chunks; being cut meanwhile is expected. */
+/** Opens a stream for the protocol and sends the chunks. The peer may reset the stream at any point. */
 async function say(
   host: Host,
   target: Recorded,
@@ -54,9 +53,9 @@ async function say(
   try {
     for (const chunk of chunks) if (!stream.send(chunk)) await stream.onDrain({ signal: AbortSignal.timeout(5000) });
   } catch {
-    // Cut off, as it should be.
+    // The reset is expected.
   }
-  return { isOpen: () => stream.status === 'open', abort: () => stream.abort(new Error('half way')) };
+  return { isOpen: () => stream.status === 'open', abort: () => stream.abort(new Error('aborted mid-frame')) };
 }
 
 async function expectHonestService(target: Recorded): Promise<void> {
@@ -69,66 +68,66 @@ async function expectHonestService(target: Recorded): Promise<void> {
   expect(answer.ok && fromText(answer.value)).toBe('status');
 }
 
-describe('a stranger', () => {
-  it('that sends 10 MB of rubbish is refused', async () => {
+describe('an outsider', () => {
+  it('is rejected when it sends 10 MB of garbage', async () => {
     const target = await startMesh({ limits: { dialMsMax: 1000 } });
     const socket = await stranger(target);
     socket.write(RUBBISH);
-    await until('it is refused', () => target.mesh.counters().refusedConnections === 1);
+    await until('it is rejected', () => target.mesh.counters().refusedConnections === 1);
     await expectHonestService(target);
     expect(target.ups).toHaveLength(1);
   });
 
-  it('that says nothing, or half a handshake, is cut after a time', async () => {
+  it('is disconnected after a timeout when it sends nothing or half a handshake', async () => {
     const target = await startMesh({ limits: { dialMsMax: 1000 } });
     await stranger(target);
     const half = await stranger(target);
     half.write(randomBytes(24));
-    await until('both are refused', () => target.mesh.counters().refusedConnections === 2);
+    await until('both are rejected', () => target.mesh.counters().refusedConnections === 2);
     await expectHonestService(target);
   });
 });
 
 describe('an insider', () => {
-  it('that sends 10 MB of rubbish on a direct stream is cut off', async () => {
+  it('has its direct stream reset when it sends 10 MB of garbage', async () => {
     const target = await startMesh();
     const host = await insider(target);
     const stream = await say(host, target, DIRECT, [new Uint8Array([0xff, 0xff, 0xff, 0xff]), RUBBISH]);
-    await until('it is refused', () => target.mesh.counters().malformed === 1 && !stream.isOpen());
+    await until('it is rejected', () => target.mesh.counters().malformed === 1 && !stream.isOpen());
     await expectHonestService(target);
   });
 
-  it('that sends 10 MB of rubbish as a request, or asks too large a one, is cut off', async () => {
+  it('has its stream reset when a request is garbage or too large', async () => {
     const target = await startMesh({ limits: { requestBytesMax: 1000 } });
     const host = await insider(target);
     await say(host, target, CONTROL, [new Uint8Array([0x7f, 0, 0, 0]), RUBBISH]);
     await say(host, target, CONTROL, [new Uint8Array([0, 0, 3, 233]), new Uint8Array(1001)]);
-    await until('both are refused', () => target.mesh.counters().malformed === 2);
+    await until('both are rejected', () => target.mesh.counters().malformed === 2);
     await expectHonestService(target);
   });
 
-  it('that stops within a frame, or drips, is cut off by the sweep', async () => {
+  it('has its stream reset by the sweep when it stalls mid-frame or sends nothing', async () => {
     const target = await startMesh({ limits: { sweepMs: 50 } });
     const host = await insider(target);
     const stalled = await say(host, target, DIRECT, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
     const asking = await say(host, target, CONTROL, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
     const silent = await say(host, target, CONTROL, []);
-    await until('all are refused', () => target.mesh.counters().malformed === 3);
-    await until('all are cut', () => !stalled.isOpen() && !asking.isOpen() && !silent.isOpen());
+    await until('all are rejected', () => target.mesh.counters().malformed === 3);
+    await until('all are reset', () => !stalled.isOpen() && !asking.isOpen() && !silent.isOpen());
     await expectHonestService(target);
   });
 
-  it('that goes away within a frame is counted', async () => {
+  it('is counted when it aborts mid-frame', async () => {
     const target = await startMesh();
     const host = await insider(target);
     const half = await say(host, target, DIRECT, [new Uint8Array([0, 0, 1, 0]), new Uint8Array(10)]);
-    // The bytes must have arrived before the reset: a reset overtakes nothing within one connection.
+    // The bytes arrive before the reset, because a connection preserves order.
     half.abort();
     await until('it is counted', () => target.mesh.counters().malformed === 1);
     await expectHonestService(target);
   });
 
-  it('that sends 10 MB of rubbish as gossip harms nobody', async () => {
+  it('does no harm by sending 10 MB of garbage as gossip', async () => {
     const target = await startMesh();
     const host = await insider(target);
     await say(host, target, '/meshsub/1.2.0', [RUBBISH]);
@@ -137,14 +136,14 @@ describe('an insider', () => {
     await expectHonestService(target);
   });
 
-  it('that gossips a message larger than allowed is refused, and smaller ones still pass', async () => {
+  it('has oversized gossip rejected while smaller messages still pass', async () => {
     const target = await startMesh({ limits: { gossipBytesMax: 1000 } });
     const host = await insider(target);
     const gossip = host.services.gossip;
     gossip.subscribe(ENTRIES);
     await until('they gossip with each other', () => gossip.getSubscribers(ENTRIES).length === 1);
     await gossip.publish(ENTRIES, new Uint8Array(1001));
-    await until('it is refused', () => target.mesh.counters().refusedGossip === 1);
+    await until('it is rejected', () => target.mesh.counters().refusedGossip === 1);
     await gossip.publish(ENTRIES, text('small'));
     await until('the small one arrived', () => target.gossip.length === 1);
     expect(target.gossip[0]?.text).toBe('small');

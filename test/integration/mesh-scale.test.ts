@@ -1,5 +1,5 @@
-// What keeps a mesh affordable with many peers or a flooding one: few packets for a message, limits for each peer, joiners
-// spread over the seeds, and a clear refusal of another wire version.
+// Tests the mechanisms that keep the mesh efficient with many peers or a flooding peer: low per-message overhead,
+// per-peer limits, distribution of joiners across seeds, and wire version checks.
 
 import { randomBytes } from 'node:crypto';
 import { connect, Server, Socket } from 'node:net';
@@ -22,16 +22,16 @@ async function bareHost() {
 }
 
 describe('a peer', () => {
-  it('does not answer every small message with a window update', async () => {
+  it('does not send a window update for every small message', async () => {
     const [a, b] = await Promise.all([startMesh(), startMesh()]);
     await a.mesh.dial(b.mesh.self, b.mesh.addresses());
     await Promise.all(Array.from({ length: 500 }, () => a.mesh.send(b.mesh.self, text('small'))));
     await until('all arrived', () => b.messages.length === 500);
-    // An update for each would add 15 kB.
+    // One update per message would add 15 kB.
     expect(b.mesh.counters().wireOutBytes).toBeLessThan(10_000);
   });
 
-  it('gets a small message ahead of the bulk data that was queued before it', async () => {
+  it('receives a small message ahead of previously queued bulk data', async () => {
     const b = await startMesh({ message: () => arrivedAtBytes.push(b.mesh.counters().wireInBytes) });
     const a = await startMesh();
     const arrivedAtBytes: number[] = [];
@@ -39,7 +39,7 @@ describe('a peer', () => {
     await a.mesh.sendDelivery(b.mesh.self, text('opens the older stream'));
     await a.mesh.send(b.mesh.self, text('opens the younger stream'));
     await until('both streams are open', () => arrivedAtBytes.length === 1);
-    // A corked socket stands in for a saturated link.
+    // A corked socket simulates a saturated link.
     const cork = vi.spyOn(Socket.prototype, 'write').mockImplementationOnce(function (this: Socket, chunk) {
       this.cork();
       return this.write(chunk);
@@ -53,7 +53,7 @@ describe('a peer', () => {
     expect(arrivedAtBytes[1]).toBeLessThan(150_000);
   });
 
-  it('that floods a full queue is held back by its stream, and heard again afterward', async () => {
+  it('gets backpressure when it floods a full queue, and is read again afterward', async () => {
     const arrivals: string[] = [];
     const b = await startMesh({ message: () => arrivals.push('message') > 1 });
     const a = await startMesh();
@@ -69,17 +69,17 @@ describe('a peer', () => {
     await until('the rest arrived', () => arrivals.length === 100);
   });
 
-  it('that floods gossip has the excess dropped at the first hop', async () => {
+  it('has excess gossip dropped at the first hop', async () => {
     const limits = { sweepMs: 600_000 };
     const [a, b] = await Promise.all([startMesh({ limits }), startMesh({ limits })]);
     await a.mesh.dial(b.mesh.self, b.mesh.addresses());
     await until('gossip flows', async () => (await a.mesh.publish('entries', text('first'))) && b.gossip.length > 0);
     for (let count = 0; count < 30; count++) await a.mesh.publish('entries', new Uint8Array(100_000));
-    await until('the excess was refused', () => b.mesh.counters().refusedGossip >= 9);
+    await until('the excess was rejected', () => b.mesh.counters().refusedGossip >= 9);
     expect(b.mesh.counters().gossipInBytes).toBeLessThan(2_200_000);
   });
 
-  it('that is slow to open its gossip stream holds up nobody else', async () => {
+  it('does not block other peers when it is slow to open its gossip stream', async () => {
     const a = await startMesh({ limits: { dialMsMax: 600_000 } });
     const slow = await bareHost();
     await slow.start();
@@ -94,18 +94,18 @@ describe('a peer', () => {
     expect(a.mesh.peers()).toHaveLength(2);
   });
 
-  it('of another wire version is refused with a message that names both', async () => {
+  it('with another wire version is rejected with a message that names both versions', async () => {
     const old = await bareHost();
     await old.handle(`/quilt/1/${SWARM_ID}/direct`, () => {});
     await old.start();
     const { mesh } = await startMesh({ seeds: old.getMultiaddrs().map(String) });
-    await until('it is refused', () => mesh.counters().refusedVersion > 0 && mesh.peers().length === 0);
-    const message = 'the swarm speaks wire version 1, and this program speaks version 2';
+    await until('it is rejected', () => mesh.counters().refusedVersion > 0 && mesh.peers().length === 0);
+    const message = 'the swarm uses wire version 1, but this program uses version 2';
     expect(mesh.seedState()).toMatchObject({ connected: false, problem: { code: 'QUILT_WIRE_VERSION', message } });
   });
 });
 
-it('runs a bounded number of inbound handshakes at once, and all in the end', async () => {
+it('limits concurrent inbound handshakes and eventually completes all of them', async () => {
   let [running, runningMax] = [0, 0];
   const secureInbound = async (): Promise<void> => {
     runningMax = Math.max(runningMax, ++running);
@@ -117,7 +117,7 @@ it('runs a bounded number of inbound handshakes at once, and all in the end', as
   expect([running, runningMax]).toEqual([0, HANDSHAKES_MAX]);
 });
 
-it('spreads joiners over the seeds that answer, three for each', async () => {
+it('distributes joiners across the reachable seeds, three seeds per joiner', async () => {
   const seeds = [...'abcdefgh'].map((seed) => `/dns/${seed}/tcp/1/p2p/${seed}`);
   const joiners = new Map<string, number>();
   for (let index = 0; index < 700; index++) {
@@ -134,7 +134,7 @@ it('spreads joiners over the seeds that answer, three for each', async () => {
   expect(Math.max(...joiners.values())).toBeLessThan(360);
 });
 
-it.runIf(process.platform === 'linux')('accepts many waiting connections in one turn of the event loop, and serves them', async () => {
+it.runIf(process.platform === 'linux')('accepts many pending connections per event loop iteration, and serves them', async () => {
   const seed = await startMesh();
   const emit = vi.spyOn(Server.prototype, 'emit');
   onTestFinished(() => emit.mockRestore());
@@ -172,12 +172,12 @@ describe('a connection between members', () => {
     await a.mesh.send(b.mesh.self, text('question'));
     await b.mesh.send(a.mesh.self, text('answer'));
     await until('both arrived', () => a.messages.length + b.messages.length === 2);
-    // A packet for each frame would make 40, and identify would add 1 kB in each direction.
+    // One packet per frame would total 40, and identify would add 1 kB in each direction.
     expect(write.mock.calls.length).toBeLessThan(28);
     expect(b.mesh.counters().wireOutBytes).toBeLessThan(1500);
   });
 
-  it('carries gossip, also after it was closed and dialed again', async () => {
+  it('carries gossip, including after a reconnect', async () => {
     const [a, b] = await members();
     for (const [downs, words] of ['first', 'second'].entries()) {
       await a.mesh.dial(b.mesh.self, []);

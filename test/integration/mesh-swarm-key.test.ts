@@ -1,4 +1,4 @@
-// The cipher of the swarm key in a process that has had as many connections as a voter of a large swarm.
+// Tests the swarm key cipher with as many connections as a voter in a large swarm has.
 
 import { multiaddrConnectionPair } from '@libp2p/utils';
 import { expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { swarmKeyProtector } from '../../node/adapters/mesh/swarm-key.ts';
 
 const PAIRS = 3000;
 
-it('carries data on 6,000 connections, whose state outgrows the first memory of the cipher', { timeout: 60_000 }, async () => {
+it('carries data on 6,000 connections, whose state exceeds the initial cipher memory', { timeout: 60_000 }, async () => {
   const protector = swarmKeyProtector(new Uint8Array(32).fill(7))();
   const options = { signal: new AbortController().signal };
   const connect = () => Promise.all(multiaddrConnectionPair({ delay: 0 }).map((end) => protector.protect(end, options)));

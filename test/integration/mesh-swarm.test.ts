@@ -1,5 +1,4 @@
-// Guards a trap: with the defaults of libp2p and gossipsub, 15 nodes on one IP deliver nothing, and no call reports an
-// error.
+// Regression test: with the libp2p and gossipsub defaults, 15 nodes on one IP address silently deliver nothing.
 
 import { describe, expect, it } from 'vitest';
 import { startMesh, text } from '../support/mesh-kit.ts';
@@ -8,13 +7,13 @@ import { until } from '../support/until.ts';
 const NODES = 20;
 
 describe('20 nodes on one IP', () => {
-  it('all join through one seed at once and every message reaches every other node', async () => {
+  it('join concurrently through one seed, and every message reaches every other node', async () => {
     const seed = await startMesh({ relay: true });
     const seedAddress = seed.mesh.addresses()[0] ?? '';
     const others = await Promise.all(Array.from({ length: NODES - 1 }, () => startMesh({ seeds: [seedAddress] })));
     const all = [seed, ...others];
     await until('all are connected to the seed', () => seed.mesh.peers().length === NODES - 1);
-    // A ring with chords: every node dials three more, as the core's neighbour choice does.
+    // Build a ring with chords: every node dials three more, like neighbor selection in the core.
     await Promise.all(
       others.flatMap((node, index) =>
         [1, 5, 9].map((step) => {
@@ -25,8 +24,8 @@ describe('20 nodes on one IP', () => {
     );
     expect(all.reduce((sum, node) => sum + node.mesh.counters().dialsFailed, 0)).toBe(0);
 
-    // Settled: a probe of each node has reached everybody. Before a few heartbeats gossip is lossy, hence the
-    // repetition.
+    // Wait until a probe from each node has reached all others. Gossip is lossy for the first few heartbeats, so probes
+    // are repeated.
     let round = 0;
     const heard = (node: (typeof all)[number], word: string) =>
       new Set(node.gossip.filter((item) => item.text.startsWith(word)).map((item) => item.from));
@@ -42,7 +41,7 @@ describe('20 nodes on one IP', () => {
       expect(entries.length, 'each exactly once').toBe(NODES - 1);
       expect(
         entries.every((item) => item.text === `entry of ${item.from}`),
-        'under its author',
+        'attributed to its author',
       ).toBe(true);
     }
   }, 60_000);

@@ -1,5 +1,5 @@
-// Connections that only look alive are cut, so that both ends dial anew. A proxy that swallows everything plays the
-// partition: writes keep succeeding into the void, as they do for minutes on a real one.
+// Tests that half-open connections are closed so that both ends redial. A proxy that discards all traffic simulates a
+// partition, in which writes keep succeeding for minutes.
 
 import { randomBytes } from 'node:crypto';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
@@ -15,7 +15,7 @@ afterEach(async () => {
   await Promise.all(cleanups.splice(0).map((cleanup) => cleanup()));
 });
 
-/** Passes bytes on to 127.0.0.1:port until frozen; sockets stay open either way. */
+/** Forwards bytes to 127.0.0.1:port unless frozen. The sockets stay open in either case. */
 async function startProxy(port: number) {
   let frozen = false;
   const dead = new Set<Socket>();
@@ -38,7 +38,7 @@ async function startProxy(port: number) {
   return {
     port: ownPort,
     freeze: (value: boolean) => (frozen = value),
-    /** Nothing new gets through until `restore`, and the existing connections never recover. */
+    /** Blocks new connections until `restore`. Existing connections never recover. */
     cut(): void {
       for (const socket of sockets) dead.add(socket);
       server.close();
@@ -49,7 +49,7 @@ async function startProxy(port: number) {
 }
 
 describe('a connection', () => {
-  it('that went silent is cut at both ends, and works again when dialled anew', async () => {
+  it('is closed at both ends when it goes silent, and works after a redial', async () => {
     const limits = { sweepMs: 50, silenceMsMax: 600 };
     const [a, b] = await Promise.all([startMesh({ limits }), startMesh({ limits })]);
     const [, , , , port] = (b.mesh.addresses()[0] ?? '').split('/');
@@ -62,8 +62,8 @@ describe('a connection', () => {
     });
 
     proxy.freeze(true);
-    await until('both gave the connection up', async () => {
-      // Somebody who keeps talking does not keep it alive.
+    await until('both ends closed the connection', async () => {
+      // Sending alone does not keep the connection alive.
       if (a.downs.length === 0) void a.mesh.send(b.mesh.self, text('into the void'));
       return a.downs.length > 0 && b.downs.length > 0;
     });
@@ -71,7 +71,7 @@ describe('a connection', () => {
     expect(b.mesh.counters().cutSilent).toBeGreaterThan(0);
 
     proxy.freeze(false);
-    await until('they talk again', async () => {
+    await until('messages flow again', async () => {
       await a.mesh.send(b.mesh.self, text('after'));
       return b.messages.some((message) => new TextDecoder().decode(message.bytes) === 'after');
     });
@@ -83,17 +83,17 @@ describe('a connection', () => {
     const proxy = await startProxy(Number(seed.mesh.addresses()[0]?.split('/')[4]));
     const seeds = [`/ip4/127.0.0.1/tcp/${proxy.port}/p2p/${seed.mesh.self}`];
     const node = await startMesh({ limits, listen: [], relayed: true, seeds });
-    await until('it has a relay slot', () => node.mesh.addresses().length > 0);
+    await until('it has a relay reservation', () => node.mesh.addresses().length > 0);
     const send = (words: string) => node.mesh.send(seed.mesh.self, text(words));
     await send('before');
     await until('the stream is open', () => seed.messages.length === 1);
     return { seed, node, proxy, send };
   }
 
-  it('that an outage left silent is replaced, with its messages, gossip and relay slot', async () => {
+  it('is replaced after an outage, including its messages, gossip and relay reservation', async () => {
     const { seed, node, proxy, send } = await behindProxy();
     proxy.cut();
-    await until('it dials again and again', () => {
+    await until('it redials repeatedly', () => {
       void send('lost');
       return node.mesh.counters().redials > 1;
     });
@@ -113,7 +113,7 @@ describe('a connection', () => {
     });
   });
 
-  it('to a paused peer that is still reachable is not dialed again', async () => {
+  it('is not redialed when the peer is paused but reachable', async () => {
     const { seed, node, proxy, send } = await behindProxy();
     proxy.freeze(true);
     const connections = proxy.accepted();
@@ -125,18 +125,18 @@ describe('a connection', () => {
     expect([node.mesh.counters().redials, seed.mesh.counters().replaced]).toEqual([0, 0]);
   });
 
-  it('that is idle stays', async () => {
+  it('stays open while idle', async () => {
     const limits = { sweepMs: 20, silenceMsMax: 300 };
     const [a, b] = await Promise.all([startMesh({ limits }), startMesh({ limits })]);
     await a.mesh.dial(b.mesh.self, b.mesh.addresses());
     const wireBytes = (): number => a.mesh.counters().wireInBytes;
     const settled = wireBytes();
-    // Several keep-alives, hence several times the silence that would be fatal.
+    // Wait for several keep-alives, which spans several silence timeouts.
     await until('keep-alives have passed', () => wireBytes() > settled + 2000);
     expect([a.downs, b.downs]).toEqual([[], []]);
   });
 
-  it('that lost its gossip is cut', async () => {
+  it('is closed when it loses its gossip stream', async () => {
     const target = await startMesh({ limits: { sweepMs: 20, silenceMsMax: 200 } });
     const init = {
       privateKey: randomBytes(32),
@@ -152,7 +152,7 @@ describe('a connection', () => {
     await host.dial(target.mesh.addresses().map((address) => multiaddr(address)));
     await until('gossip flows', () => host.services.gossip.getPeers().length === 1);
     await (host.services.gossip as unknown as { stop: () => Promise<void> }).stop();
-    await until('it is cut', () => target.mesh.counters().cutGossipless > 0);
+    await until('it is closed', () => target.mesh.counters().cutGossipless > 0);
     expect(target.mesh.counters().cutSilent).toBe(0);
   });
 });

@@ -1,4 +1,4 @@
-// One mesh and its neighbour, on real sockets: order, answers, refusals and the errors a person acts on.
+// Tests pairs of mesh nodes over real sockets: message ordering, requests, rejections, relays and error codes.
 
 import { describe, expect, it } from 'vitest';
 import { createMesh } from '../../node/adapters/mesh.ts';
@@ -9,7 +9,7 @@ const codeOf = (result: { ok: boolean; problems?: readonly { code: string }[] })
   result.ok ? 'ok' : (result.problems?.[0]?.code ?? '');
 
 describe('direct messages', () => {
-  it('arrive in the order of sending, dialled on demand from the address book', async () => {
+  it('arrive in order, dialing on demand from the address book', async () => {
     const [a, b] = await Promise.all([startMesh(), startMesh()]);
     a.mesh.learn(b.mesh.self, b.mesh.addresses());
     const sent = await Promise.all(Array.from({ length: 300 }, (_, index) => a.mesh.send(b.mesh.self, text(`message ${index}`))));
@@ -19,7 +19,7 @@ describe('direct messages', () => {
     expect(b.messages.every((message) => message.from === a.mesh.self)).toBe(true);
   });
 
-  it('go both ways at once, small and large', async () => {
+  it('flow in both directions concurrently, small and large', async () => {
     const [a, b] = await Promise.all([startMesh(), startMesh()]);
     await a.mesh.dial(b.mesh.self, b.mesh.addresses());
     await until('both are connected', () => b.ups.length === 1);
@@ -30,7 +30,7 @@ describe('direct messages', () => {
     expect(fromText(b.messages[1]?.bytes ?? new Uint8Array())).toBe('after');
   });
 
-  it('to a peer that is gone are dropped and counted, and find it again when it is back', async () => {
+  it('are dropped and counted while the peer is down, and delivered once it is back', async () => {
     const a = await startMesh();
     const key = new Uint8Array(32).fill(3);
     const b = await startMesh({ privateKey: key });
@@ -47,7 +47,7 @@ describe('direct messages', () => {
     await until('it arrived', () => again.messages.length === 1);
   });
 
-  it('queue up to a bound and then are dropped and counted', async () => {
+  it('are dropped and counted when the queue is full', async () => {
     const a = await startMesh({ limits: { queueMessagesMax: 10, dialMsMax: 500 } });
     const silent = 'QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N';
     a.mesh.learn(silent, ['/ip4/127.0.0.1/tcp/9']);
@@ -56,7 +56,7 @@ describe('direct messages', () => {
     expect(a.mesh.counters().dropped).toBe(50);
   });
 
-  it('beyond the size limit are refused at the sender', async () => {
+  it('are rejected by the sender when they exceed the size limit', async () => {
     const [a, b] = await Promise.all([startMesh({ limits: { messageBytesMax: 1000, gossipBytesMax: 1000 } }), startMesh()]);
     a.mesh.learn(b.mesh.self, b.mesh.addresses());
     expect(await a.mesh.send(b.mesh.self, new Uint8Array(1001))).toBe(false);
@@ -66,7 +66,7 @@ describe('direct messages', () => {
 });
 
 describe('requests', () => {
-  it('are answered, both protocols, also with a large answer', async () => {
+  it('get responses on both protocols, including a large response', async () => {
     const blob = new Uint8Array(5 * 1024 * 1024).fill(9);
     const b = await startMesh({
       request: (from, protocol, bytes) => Promise.resolve(protocol === 'blob' ? blob : text(`${from} ${fromText(bytes)}`)),
@@ -81,7 +81,7 @@ describe('requests', () => {
     expect(large.ok && Buffer.compare(large.value, blob)).toBe(0);
   });
 
-  it('fail with a code when refused, late, too large or without anybody there', async () => {
+  it('fail with an error code when rejected, timed out, too large or unroutable', async () => {
     const b = await startMesh({
       request: (_from, protocol, bytes) => {
         if (protocol === 'control') return Promise.reject(new Error('no'));
@@ -98,7 +98,7 @@ describe('requests', () => {
     expect(b.mesh.counters().refusedRequests).toBe(1);
   });
 
-  it('of one peer are bounded', async () => {
+  it('are limited per peer', async () => {
     const b = await startMesh({ limits: { requestsPerPeerMax: 2 }, request: () => new Promise(() => {}) });
     const a = await startMesh({ limits: { requestMsMax: 500 } });
     a.mesh.learn(b.mesh.self, b.mesh.addresses());
@@ -110,7 +110,7 @@ describe('requests', () => {
 });
 
 describe('connecting', () => {
-  it('with another swarm key is refused and counted', async () => {
+  it('with a different swarm key is rejected and counted', async () => {
     const inside = await startMesh({ limits: { dialMsMax: 1500 } });
     const outside = await startMesh({ swarmKey: new Uint8Array(32).fill(1), limits: { dialMsMax: 1500 } });
     expect(codeOf(await outside.mesh.dial(inside.mesh.self, inside.mesh.addresses()))).toBe('QUILT_DIAL_HANDSHAKE');
@@ -119,7 +119,7 @@ describe('connecting', () => {
     expect(outside.mesh.counters().dialsFailed).toBe(1);
   });
 
-  it('tells nobody there, another node there, and no usable address apart', async () => {
+  it('distinguishes connection refused, wrong peer and no usable address', async () => {
     const [a, b, c] = await Promise.all([startMesh(), startMesh(), startMesh()]);
     const addressOfB = (b.mesh.addresses()[0] ?? '').replace(/\/p2p\/.*/, '');
     expect(codeOf(await a.mesh.dial(c.mesh.self, [addressOfB]))).toBe('QUILT_DIAL_WRONG_PEER');
@@ -131,7 +131,7 @@ describe('connecting', () => {
     expect(codeOf(await a.mesh.dial(a.mesh.self, a.mesh.addresses()))).toBe('QUILT_DIAL_NO_ADDRESS');
   });
 
-  it('to another swarm with the same key has nothing to say', async () => {
+  it('to a different swarm with the same key opens no streams', async () => {
     const [a, b] = await Promise.all([startMesh(), startMesh({ swarmId: 'other' })]);
     a.mesh.learn(b.mesh.self, b.mesh.addresses());
     expect(await a.mesh.send(b.mesh.self, text('x'))).toBe(false);
@@ -142,13 +142,13 @@ describe('connecting', () => {
   it('reports peers going up and down', async () => {
     const [a, b] = await Promise.all([startMesh(), startMesh()]);
     expect(codeOf(await a.mesh.dial(b.mesh.self, b.mesh.addresses()))).toBe('ok');
-    await until('both know', () => a.ups.includes(b.mesh.self) && b.ups.includes(a.mesh.self));
+    await until('both see the connection', () => a.ups.includes(b.mesh.self) && b.ups.includes(a.mesh.self));
     expect(a.mesh.peers()).toEqual([b.mesh.self]);
     await a.mesh.disconnect(b.mesh.self);
-    await until('both know', () => a.downs.includes(b.mesh.self) && b.downs.includes(a.mesh.self));
+    await until('both see the disconnect', () => a.downs.includes(b.mesh.self) && b.downs.includes(a.mesh.self));
   });
 
-  it('on a port in use is a problem with a code', async () => {
+  it('fails with an error code when the port is in use', async () => {
     const a = await startMesh();
     const handlers = {
       gossip: () => {},
@@ -169,7 +169,7 @@ describe('connecting', () => {
     expect(codeOf(created)).toBe('QUILT_PORT_IN_USE');
   });
 
-  it('counts what went over the wire', async () => {
+  it('counts bytes on the wire', async () => {
     const [a, b] = await Promise.all([startMesh(), startMesh()]);
     a.mesh.learn(b.mesh.self, b.mesh.addresses());
     await a.mesh.send(b.mesh.self, new Uint8Array(100_000));
@@ -180,15 +180,15 @@ describe('connecting', () => {
   });
 });
 
-describe('a node that only dials out', () => {
-  it('is reached through the seed that relays, for messages, requests and gossip', async () => {
+describe('an outbound-only node', () => {
+  it('is reachable through a relaying seed for messages, requests and gossip', async () => {
     const seed = await startMesh({ relay: true });
     const seeds = seed.mesh.addresses();
     const hidden = await startMesh({ listen: [], relayed: true, seeds });
-    await until('it has a relay slot', () => hidden.mesh.addresses().some((address) => address.includes('/p2p-circuit')));
+    await until('it has a relay reservation', () => hidden.mesh.addresses().some((address) => address.includes('/p2p-circuit')));
     const other = await startMesh();
     other.mesh.learn(hidden.mesh.self, hidden.mesh.addresses());
-    // More than the 128 KiB after which a default relay would cut.
+    // This exceeds the default circuit relay limit of 128 KiB.
     expect(await other.mesh.send(hidden.mesh.self, new Uint8Array(500_000))).toBe(true);
     await until('the message arrived', () => hidden.messages.length === 1);
     const answer = await other.mesh.request(hidden.mesh.self, 'control', text('ping'));
@@ -199,24 +199,24 @@ describe('a node that only dials out', () => {
     });
   });
 
-  it('is reached through another relay when the one that it announced is gone', async () => {
+  it('is reachable through another relay when its announced relay is down', async () => {
     const [first, second] = await Promise.all([startMesh({ relay: true }), startMesh({ relay: true })]);
     const hidden = await startMesh({ listen: [], relayed: true, seeds: first.mesh.addresses() });
-    await until('it has a relay slot', () => hidden.mesh.addresses().length > 0);
+    await until('it has a relay reservation', () => hidden.mesh.addresses().length > 0);
     const announced = hidden.mesh.addresses();
     await hidden.mesh.dial(second.mesh.self, second.mesh.addresses());
-    await until('it has a second slot', () => hidden.mesh.addresses().some((address) => address.includes(second.mesh.self)));
+    await until('it has a second reservation', () => hidden.mesh.addresses().some((address) => address.includes(second.mesh.self)));
     await stopMesh(first);
     const other = await startMesh({ listen: [], seeds: second.mesh.addresses() });
     other.mesh.learn(second.mesh.self, second.mesh.addresses(), true);
-    await until('the other node knows its seed', () => other.mesh.seedState().connected);
+    await until('the other node is connected to its seed', () => other.mesh.seedState().connected);
     expect(codeOf(await other.mesh.dial(hidden.mesh.self, announced))).toBe('ok');
   });
 
-  it('dials back a peer that came through a relay, and stays connected when the relay is gone', async () => {
+  it('dials back a relayed peer, and stays connected when the relay goes down', async () => {
     const seed = await startMesh({ relay: true });
     const hidden = await startMesh({ listen: [], relayed: true, seeds: seed.mesh.addresses() });
-    await until('it has a relay slot', () => hidden.mesh.addresses().length > 0);
+    await until('it has a relay reservation', () => hidden.mesh.addresses().length > 0);
     const other = await startMesh();
     await other.mesh.dial(hidden.mesh.self, hidden.mesh.addresses());
     await until('it is connected to the seed, through the seed, and directly', () => hidden.mesh.counters().connections === 3);

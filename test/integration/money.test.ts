@@ -1,6 +1,5 @@
-// Money, as a user meets it: what a plan would cost and on which machines, a launch that nobody agreed to, and a run
-// whose machines have a price, which ends before the limit is passed and says so on the board, in the summary and with
-// its exit code.
+// End-to-end tests of cost features: the estimate and instance selection in `plan`, and a cost limit that stops the run
+// and is reported in the dashboard, the summary and the exit code.
 
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -15,10 +14,10 @@ beforeAll(async () => {
 afterAll(() => kit.close());
 
 describe('money', () => {
-  it('is shown with the plan: named machines, and the cheapest ones', { timeout: PATIENCE_MS }, async () => {
+  it('is estimated by plan, for explicit and for automatically selected instances', { timeout: PATIENCE_MS }, async () => {
     const file = kit.scenario('priced', { holdS: 60 });
     const named = await kit.run('plan', file, '--on', 'aws:us-east-1:c7i.large=3');
-    expect(named.out()).toMatch(/machines {4}--on aws:us-east-1:c7i\.large=3/);
+    expect(named.out()).toMatch(/instances {3}--on aws:us-east-1:c7i\.large=3/);
     expect(named.out()).toMatch(/cost {8}about \d+\.\d+ USD .*; at worst \d+\.\d+ USD/);
     expect(named.out()).toMatch(/aws us-east-1 3 .* of 2\.00/);
     const chosen = await kit.run('plan', file, '--mix', 'aws:us-east-1', '--mix', 'gce:europe-west1', '--json');
@@ -28,25 +27,25 @@ describe('money', () => {
   });
 
   it.each([
-    [['--on', 'aws:us-east-1:c7i.large=3', '--mix', 'aws:us-east-1'], 'both --on and --mix'],
-    [['--mix', 'aws'], 'no place'],
+    [['--on', 'aws:us-east-1:c7i.large=3', '--mix', 'aws:us-east-1'], '--on and --mix cannot be combined'],
+    [['--mix', 'aws'], 'invalid --mix aws'],
     [['--mix', 'aws:mars-1'], 'no prices for aws:mars-1'],
-  ])('is not planned with %j', { timeout: PATIENCE_MS }, async (flags, words) => {
+  ])('plan rejects %j', { timeout: PATIENCE_MS }, async (flags, words) => {
     const ran = await kit.run('plan', kit.scenario('priced', { holdS: 5 }), ...flags);
     expect(ran.err()).toContain(words);
     expect(ran.code).toBe(104);
   });
 
-  it('ends the run before the limit is passed', { timeout: PATIENCE_MS }, async () => {
+  it('stops the run before the cost limit is exceeded', { timeout: PATIENCE_MS }, async () => {
     const file = kit.scenario('dear', { holdS: 80 });
     const data = join(kit.folder, 'seed');
     const seed = kit.start('seed', '--scenario', file, '--max-cost', '60', '--data', data, '--json');
-    await until('there is a ticket', () => seed.out().includes('\n'), PATIENCE_MS);
+    await until('a ticket is printed', () => seed.out().includes('\n'), PATIENCE_MS);
     const ticket = seed.out().split('\n')[0] ?? '';
-    // Half a dollar a second; winding down for 92 seconds would cost 46.
+    // At 0.50 USD per second, a 92-second shutdown would cost 46 USD.
     const prices = ['--usd-per-hour', '1800', '--usd-per-gb', '0.09', '--paid-since', '4000000000000'];
     const node = kit.start('join', ticket, '--data', join(kit.folder, 'node'), ...prices);
-    const status = await kit.untilStatus(data, 'something is spent', ({ board }) => (board.spending?.usd ?? 0) > 0, true);
+    const status = await kit.untilStatus(data, 'the cost is above zero', ({ board }) => (board.spending?.usd ?? 0) > 0, true);
     expect(status.board.spending).toMatchObject({ limitUsd: 60, machines: 1 });
     expect(status.board.spending?.usdPerHour).toBeGreaterThanOrEqual(1800);
     expect(await seed.ended).toBe(115);
