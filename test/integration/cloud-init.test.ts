@@ -1,6 +1,6 @@
-// The boot script run for real by sh in a folder, with stand-ins for what would end the machine: the kill timer is
-// first, the program starts only with the hash that was ordered, and every way it can go ends in power off. Hostile
-// values stay values.
+// Runs the boot script with sh in a temporary folder, with mocks for the commands that would shut down the machine.
+// Verifies that the kill timer is set first, that the program starts only if its hash matches, that every path ends in
+// a power-off, and that hostile values are not interpreted.
 
 import { type SpawnSyncReturns, spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -20,12 +20,12 @@ import { needs } from '../support/parts.ts';
 let folder: string;
 const at = (...names: string[]): string => join(folder, ...names);
 
-/** A command that notes its name and arguments, one a line, and then does `body`. */
+/** Creates a mock command that logs its name and arguments, one call per line, and then runs `body`. */
 function standIn(name: string, body = ''): void {
   writeFileSync(at('bin', name), `#!/bin/sh\necho "${name} $*" >>"${at('calls')}"\n${body}\n`, { mode: 0o755 });
 }
 
-/** What the machine would have fetched: a runtime that notes what it was started with, and ends as `exit` says. */
+/** Creates the bundle that the instance downloads. Its runtime logs its arguments and exits with `exit`. */
 function makeBundle(exit: number): string {
   mkdirSync(at('made', 'runtime'), { recursive: true });
   mkdirSync(at('made', 'dist'), { recursive: true });
@@ -42,7 +42,7 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'quilt-boot-'));
   mkdirSync(at('bin'));
   for (const name of ['systemd-run', 'poweroff', 'shutdown', 'systemctl', 'sleep', 'sync', 'sysctl']) standIn(name);
-  // Gives what lies under the last part of the address, and fails for what does not.
+  // Serves the file named by the last URL segment, and fails if it does not exist.
   standIn('curl', `for url in "$@"; do :; done; from="${folder}/\${url##*/}"; [ -f "$from" ] && cp "$from" bundle.tar.gz`);
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
@@ -61,19 +61,19 @@ const boot = (changes: Partial<DownloadBoot>): SpawnSyncReturns<string> =>
   spawnSync('sh', ['-c', bootScript(init(changes))], { encoding: 'utf8', env: { PATH: `${at('bin')}:${process.env.PATH}` } });
 const calls = (): string[] => readFileSync(at('calls'), 'utf8').trim().split('\n');
 
-describe('a machine that boots', () => {
-  it('stays on where the vendor deletes machines, but none that are off, and has its own timer after the vendor', () => {
+describe('instance boot', () => {
+  it('stays on if the provider deletes only running instances, and sets its kill timer after the provider deadline', () => {
     const { status } = boot({ bundleSha256: makeBundle(0), isDeletedByVendor: true });
     expect(status).toBe(0);
     expect(calls()[0]).toContain(' --on-active=4500 ');
     expect(calls().filter((call) => /^(poweroff|shutdown|systemctl)/.test(call))).toEqual([]);
   });
 
-  it('sets its kill timer before anything else, joins with the ticket from a file of its own, and powers off with the node', () => {
+  it('sets the kill timer first, joins with the ticket from a private file, and powers off when the node exits', () => {
     const { status } = boot({ bundleSha256: makeBundle(0) });
     expect(status).toBe(0);
     expect(calls()[0]).toMatch(/^systemd-run .*--on-active=3600 .* && systemctl poweroff --force$/);
-    // A timer or service with its default dependencies waits for the boot, which waits for this command.
+    // With default dependencies, a timer or service waits for the boot, which waits for this command.
     expect(calls()[0]).toContain(' --timer-property=DefaultDependencies=no --property=DefaultDependencies=no ');
     expect(calls().at(-1)).toMatch(/^poweroff/);
     expect(readFileSync(at('started'), 'utf8')).toBe(
@@ -82,8 +82,8 @@ describe('a machine that boots', () => {
     expect(statSync(at('machine', 'ticket')).mode & 0o077).toBe(0);
   });
 
-  it('announces the address that the seed sees, and nothing when the answer is none', () => {
-    // The stand-in of curl for files other than the bundle.
+  it('announces the address that the seed reports, and nothing if the response is not an address', () => {
+    // A curl mock that also serves files other than the bundle.
     standIn(
       'curl',
       `for url in "$@"; do :; done; from="${folder}/\${url##*/}"; to=bundle.tar.gz; case "$url" in */address) to=address;; esac; cp "$from" $to`,
@@ -98,12 +98,12 @@ describe('a machine that boots', () => {
     expect(readFileSync(at('started'), 'utf8')).toContain('<--label><region=eu>quilt2-TICKET');
   });
 
-  it('powers off as well when the node fails, with its exit code', () => {
+  it('powers off when the node fails, and keeps its exit code', () => {
     expect(boot({ bundleSha256: makeBundle(112) }).status).toBe(112);
     expect(calls().at(-1)).toMatch(/^poweroff/);
   });
 
-  it('never starts a bundle with another hash, tries all sources again, and powers off', () => {
+  it('never starts a bundle with the wrong hash, retries all sources, and powers off', () => {
     makeBundle(0);
     expect(boot({ bundleUrls: ['http://seed/bundle', 'http://store/none'] }).status).toBe(1);
     expect(existsSync(at('started'))).toBe(false);
@@ -112,13 +112,13 @@ describe('a machine that boots', () => {
     expect(calls().at(-1)).toMatch(/^poweroff/);
   });
 
-  it('takes the next source when the first has nothing', () => {
+  it('falls back to the next source when the first fails', () => {
     expect(boot({ bundleSha256: makeBundle(0), bundleUrls: ['http://store/none?secret=1', 'http://seed/bundle'] }).status).toBe(0);
     expect(readFileSync(at('machine', 'boot.log'), 'utf8')).toContain('no bundle from http://store/none (code');
     expect(readFileSync(at('machine', 'boot.log'), 'utf8')).not.toContain('secret');
   });
 
-  it('falls back to shutdown where systemd is not, and powers off when it cannot even make its folder', () => {
+  it('falls back to shutdown without systemd, and powers off if it cannot create its folder', () => {
     standIn('systemd-run', 'exit 1');
     writeFileSync(at('file'), '');
     expect(boot({ folder: at('file', 'below'), killAfterS: 61 }).status).toBe(1);
@@ -126,7 +126,7 @@ describe('a machine that boots', () => {
     expect(calls().at(-1)).toMatch(/^poweroff/);
   });
 
-  it('unpacks nothing that is no archive', () => {
+  it('fails on a bundle that is not an archive', () => {
     writeFileSync(at('bundle'), 'no archive');
     const bundleSha256 = createHash('sha256').update('no archive').digest('hex');
     expect(boot({ bundleSha256 }).status).toBe(1);
@@ -136,10 +136,10 @@ describe('a machine that boots', () => {
 
 const python = needs('python3', 'curl');
 const TOKEN = 'a1b2c3d4e5f6a7b8';
-/** All that the boot script calls, for a machine that has nothing else. */
+/** All programs that the boot script calls, to simulate a minimal instance. */
 const PROGRAMS = ['sh', 'curl', 'sha256sum', 'tar', 'gzip', 'mkdir', 'cat', 'date', 'wc', 'rm', 'timeout'];
 
-describe.skipIf(python.isMissing)(python.title('a machine that boots with others'), () => {
+describe.skipIf(python.isMissing)(python.title('instance boot with peer-to-peer bundle distribution'), () => {
   let server: BundleServer;
   let bundleSha256: string;
   beforeEach(async () => {
@@ -152,7 +152,7 @@ describe.skipIf(python.isMissing)(python.title('a machine that boots with others
   });
   afterEach(() => server.close());
 
-  /** Not spawnSync: the seed is in this process. */
+  /** Avoids spawnSync, because the seed runs in this process. */
   async function bootWith(changes: Partial<BootSpread>, path = `${at('bin')}:${process.env.PATH}`): Promise<number | null> {
     const { port, spread } = server;
     const url = `http://127.0.0.1:${port}${spread.path}`;
@@ -169,14 +169,14 @@ describe.skipIf(python.isMissing)(python.title('a machine that boots with others
   }
   const log = (): string => readFileSync(at('machine', 'boot.log'), 'utf8');
 
-  it('gets the bundle block by block, and joins', async () => {
+  it('downloads the bundle block by block, and joins', async () => {
     expect({ code: await bootWith({}), log: log() }).toMatchObject({ code: 0, log: expect.stringContaining('spread: all 1 blocks') });
     expect(server.counters()).toMatchObject({ served: 0, blocks: 1, refused: 0 });
     expect(readFileSync(at('started'), 'utf8')).toContain('<join>');
     expect(existsSync(at('machine', 'spread.py'))).toBe(false);
   });
 
-  it('gets it whole without python3', async () => {
+  it('downloads the whole bundle if python3 is missing', async () => {
     mkdirSync(at('programs'));
     for (const name of PROGRAMS) symlinkSync(findExecutable(name) as string, at('programs', name));
     expect({ code: await bootWith({}, `${at('bin')}:${at('programs')}`), log: log() }).toMatchObject({ code: 0 });
@@ -185,11 +185,11 @@ describe.skipIf(python.isMissing)(python.title('a machine that boots with others
   });
 
   it.each([
-    ['a script with another hash', { scriptSha256: '0'.repeat(64) }],
-    ['another block list', { blocksSha256: '0'.repeat(64) }],
-    ['a seed that is not there', { url: 'http://127.0.0.1:9/token' }],
-    ['hostile words', { listen: "'; touch hit; '" }],
-  ])('gets it whole after %s', async (_what, changes) => {
+    ['a script with the wrong hash', { scriptSha256: '0'.repeat(64) }],
+    ['a block list with the wrong hash', { blocksSha256: '0'.repeat(64) }],
+    ['an unreachable seed', { url: 'http://127.0.0.1:9/token' }],
+    ['shell metacharacters in a value', { listen: "'; touch hit; '" }],
+  ])('downloads the whole bundle after %s', async (_what, changes) => {
     expect({ code: await bootWith(changes), log: log() }).toMatchObject({ code: 0 });
     expect(server.counters()).toMatchObject({ served: 1, blocks: 0 });
     expect(existsSync(at('machine', 'hit'))).toBe(false);
@@ -197,8 +197,8 @@ describe.skipIf(python.isMissing)(python.title('a machine that boots with others
   });
 });
 
-describe('what is rendered', () => {
-  it('keeps hostile values values', () => {
+describe('rendered user data', () => {
+  it('quotes hostile values for the shell', () => {
     const noZero = fc.string({ unit: 'binary', maxLength: 40 }).filter((text) => !text.includes('\0') && text.isWellFormed());
     fc.assert(
       fc.property(fc.array(noZero, { minLength: 1, maxLength: 20 }), (values) => {
@@ -209,26 +209,26 @@ describe('what is rendered', () => {
     );
   });
 
-  it('passes them on whole, through YAML and the shell', () => {
+  it('passes hostile values unchanged through YAML and the shell', () => {
     const value = `$(touch ${at('hit')}); "'\\ ‘x’ # : {`;
     const bundleSha256 = makeBundle(0);
     const rendered = renderUserData(init({ bundleSha256, labels: { note: value } }), 16_384);
     const config = parse(rendered.ok ? rendered.value : '');
     expect(Object.keys(config)).toEqual(['bootcmd', 'write_files', 'runcmd']);
     mkdirSync(at('machine'));
-    // Not the console of this computer.
+    // Avoid writing to the console of the test machine.
     writeFileSync(at('console'), '');
     writeFileSync(at('machine', 'boot.sh'), config.write_files[0].content.replaceAll('/dev/console', at('console')));
     chmodSync(at('machine', 'boot.sh'), 0o700);
     spawnSync('sh', [at('machine', 'boot.sh')], { env: { PATH: `${at('bin')}:${process.env.PATH}` } });
     expect(readFileSync(at('started'), 'utf8')).toContain(`<note=${value}>`);
     expect(existsSync(at('hit'))).toBe(false);
-    // Where somebody who cannot log in may read them.
+    // The log goes to the console, which can be read without logging in.
     expect(readFileSync(at('console'), 'utf8')).toMatch(/^(quilt-swarm: \S+Z .*\n)+$/);
     expect(readFileSync(at('console'), 'utf8')).toContain('Z the end, exit 0: power off\n');
   });
 
-  /** What cloud-init does first in each boot; answers the seconds that the kill timer gets. */
+  /** Runs the command that cloud-init runs first on each boot. Returns the kill timer's delay in seconds. */
   function bootcmd(instance: string, changes: Partial<DownloadBoot> = {}): string | undefined {
     const rendered = renderUserData(init(changes), 16_384);
     const { bootcmd: commands } = parse(rendered.ok ? rendered.value : '') as { bootcmd: [string, string, string][] };
@@ -240,10 +240,11 @@ describe('what is rendered', () => {
     return / --on-active=(\d+) /.exec(calls()[0] ?? '')?.[1];
   }
 
-  it('has the kill timer, and no unit that the boot would wait for, in the command that runs first', () => {
+  it('sets the kill timer in the first command, without a unit that blocks the boot', () => {
     expect(bootcmd('i-1')).toBe('3600');
-    // What this command starts is waited for by sysinit.target; `npm run test:boot` shows it on a real one.
-    // It must have no semicolon, either: systemd-run writes it so that the shell reads another word.
+    // sysinit.target waits for whatever this command starts; `npm run test:boot` shows this on a real system. The
+    // command must not contain a semicolon either, because systemd-run escapes it in a way that changes its meaning for
+    // the shell.
     const free = '--timer-property=DefaultDependencies=no --property=DefaultDependencies=no';
     expect(calls()).toEqual([
       expect.stringMatching(new RegExp(`^systemd-run .*${free} sh -c [^;]* && systemctl poweroff --force$`)),
@@ -254,9 +255,9 @@ describe('what is rendered', () => {
 
   it.each([
     ['half an hour later', -1_800, 1_800],
-    ['when its time is over, so that it can still end as it should', -7_200, 180],
-    ['by a clock that went back', 7_200, 3_600],
-  ])('wins no time by a reboot: %s', (_when, clockS, leftS) => {
+    ['after the deadline, with enough time for a clean shutdown', -7_200, 180],
+    ['with a clock that went backward', 7_200, 3_600],
+  ])('does not extend its lifetime by rebooting: %s', (_when, clockS, leftS) => {
     mkdirSync(at('run'));
     bootcmd('i-1');
     expect(existsSync(at('run', 'quilt-first-boot'))).toBe(true);
@@ -269,20 +270,20 @@ describe('what is rendered', () => {
     expect(existsSync(at('run', 'quilt-first-boot'))).toBe(false);
   });
 
-  it.each(['i-0 1700000000', 'i-1', 'i-1 17x', ''])('takes no deadline from its disk that is not its own: %j', (text) => {
+  it.each(['i-0 1700000000', 'i-1', 'i-1 17x', ''])('ignores a stored deadline that is invalid or from another instance: %j', (text) => {
     mkdirSync(at('machine'));
     writeFileSync(at('machine', 'deadline'), `${text}\n`);
     expect(bootcmd('i-1')).toBe('3600');
   });
 
-  it('ends when it boots again, where no vendor deletes it', () => {
+  it('shuts down after a reboot if the provider does not delete it', () => {
     const partsOf = (changes: Partial<DownloadBoot>) => {
       const rendered = renderUserData(init({ ...changes, folder: BOOT_FOLDER }), 16_384);
       return parse(rendered.ok ? rendered.value : '') as { write_files: Array<{ path: string; content: string }>; runcmd: string[][] };
     };
     const { write_files: files, runcmd } = partsOf({});
     expect(files.map(({ path }) => path)).toEqual(['/opt/quilt-swarm/boot.sh', '/etc/systemd/system/quilt-again.service']);
-    // Started by the next boot only, or the first would end too.
+    // The service must start only on the next boot. Otherwise the first boot would shut down too.
     expect(runcmd).toEqual([
       ['systemctl', '--quiet', 'enable', 'quilt-again.service'],
       ['sh', '/opt/quilt-swarm/boot.sh'],
@@ -291,7 +292,7 @@ describe('what is rendered', () => {
     expect(partsOf({ isDeletedByVendor: true })).toMatchObject({ write_files: [{}], runcmd: [['sh', '/opt/quilt-swarm/boot.sh']] });
   });
 
-  it('leaves most of what the smallest vendor takes to labels and addresses', () => {
+  it('leaves half of the smallest user data limit for labels and URLs', () => {
     const rendered = renderUserData(init({ spread, ticket: 't'.repeat(600) }), 16_384);
     expect(rendered.ok && rendered.value.length).toBeLessThan(8_192);
   });
@@ -303,17 +304,17 @@ describe('what is rendered', () => {
     listen: '0.0.0.0:4001',
   };
   it.each([
-    [{ labels: { note: 'x'.repeat(16_384) } }, 'QUILT_USER_DATA_SIZE', 'the vendor takes 16384'],
+    [{ labels: { note: 'x'.repeat(16_384) } }, 'QUILT_USER_DATA_SIZE', 'the provider allows at most 16384'],
     [{ killAfterS: 0 }, 'QUILT_BOOT', 'kill timer'],
     [{ killAfterS: 1.5 }, 'QUILT_BOOT', 'kill timer'],
     [{ bundleSha256: 'abc' }, 'QUILT_BOOT', 'SHA-256'],
-    [{ bundleUrls: [] }, 'QUILT_BOOT', 'no URL'],
-    [{ bundleUrls: ['file:///etc/passwd'] }, 'QUILT_BOOT', 'no http'],
+    [{ bundleUrls: [] }, 'QUILT_BOOT', 'no bundle URL'],
+    [{ bundleUrls: ['file:///etc/passwd'] }, 'QUILT_BOOT', 'not an http'],
     [{ folder: 'relative' }, 'QUILT_BOOT', 'absolute'],
-    [{ spread: { ...spread, url: 'seed' } }, 'QUILT_BOOT', 'no http'],
+    [{ spread: { ...spread, url: 'seed' } }, 'QUILT_BOOT', 'not an http'],
     [{ spread: { ...spread, scriptSha256: '$(id)' } }, 'QUILT_BOOT', 'SHA-256'],
     [{ spread: { ...spread, blocksSha256: 'abc' } }, 'QUILT_BOOT', 'SHA-256'],
-  ] as const)('is refused with words: %j', (changes, code, words) => {
+  ] as const)('rejects invalid input with a message: %j', (changes, code, words) => {
     const rendered = renderUserData(init(changes), 16_384);
     expect(rendered).toMatchObject({ ok: false, problems: [{ code, message: expect.stringContaining(words) }] });
   });

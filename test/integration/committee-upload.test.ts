@@ -34,13 +34,13 @@ async function startReceiver(waitS: number) {
 }
 
 describe.skipIf(need.isMissing)(need.title('the receiver of a committee instance'), () => {
-  it('keeps only uploads with the right key and hash, and ends when it has both', async () => {
+  it('accepts only uploads with the right key and hash, and exits when it has both files', async () => {
     const { folder, target, exited } = await startReceiver(60);
     const bytes = randomBytes(3_000_000);
     const bundle = { path: join(folder, 'source'), sizeBytes: bytes.length, sha256: createHash('sha256').update(bytes).digest('hex') };
     writeFileSync(bundle.path, bytes);
     const otherKey = { ...target, uploadKey: '00'.repeat(32) };
-    await until('the refusal of another key', async () => (await uploadStart(otherKey, START, never)) === 'HTTP status 403');
+    await until('a wrong key is rejected', async () => (await uploadStart(otherKey, START, never)) === 'HTTP status 403');
     expect(await uploadProgram(target, { ...bundle, sha256: '0'.repeat(64) }, never)).toBe('HTTP status 400');
     expect(['bundle.tar.gz', 'start'].filter((name) => existsSync(join(folder, name)))).toEqual([]);
 
@@ -54,7 +54,7 @@ describe.skipIf(need.isMissing)(need.title('the receiver of a committee instance
     expect(() => unsealStart(otherKey.uploadKey, sealed)).toThrow();
   });
 
-  it('ends the boot script when no launcher comes', async () => {
+  it('ends the boot script when no launcher connects', async () => {
     expect(await (await startReceiver(1)).exited).toBe(1);
   });
 });

@@ -1,5 +1,5 @@
-// `doctor --cloud` as a user runs it: a vendor that answers, one without credentials, one that nobody knows, and the
-// rights that a launch needs.
+// Tests `doctor --cloud` through the CLI: a reachable provider, missing credentials, an unknown provider, and the
+// permissions that a launch needs.
 
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -32,7 +32,7 @@ interface Ended {
 }
 
 function doctor(flags: readonly string[], environment: Readonly<Record<string, string>> = {}): Promise<Ended> {
-  // No credentials of whoever runs the tests.
+  // Hides the credentials of the user who runs the tests.
   const env = { PATH: process.env.PATH, HOME: folder, AWS_EC2_METADATA_DISABLED: 'true', GCE_METADATA_HOST: '127.0.0.1:1', ...environment };
   return new Promise((done) => {
     const child = execFile(process.execPath, [entry, 'doctor', ...flags], { cwd: folder, env }, (_error, out, err) =>
@@ -42,12 +42,12 @@ function doctor(flags: readonly string[], environment: Readonly<Record<string, s
 }
 
 describe('doctor --cloud', () => {
-  it('looks at this machine', async () => {
+  it('checks the local machine', async () => {
     const ended = await doctor(['--cloud', 'local']);
-    expect(ended).toMatchObject({ code: 0, out: expect.stringContaining('a launch would get through') });
+    expect(ended).toMatchObject({ code: 0, out: expect.stringContaining('ready to launch') });
   });
 
-  it.skipIf(!hasLibrary)('asks the vendor, and says what it found in the region', async () => {
+  it.skipIf(!hasLibrary)('queries the provider and reports its findings for the region', async () => {
     const credentials = { AWS_ENDPOINT_URL_EC2: ec2.url, AWS_ACCESS_KEY_ID: KEY_ID, AWS_SECRET_ACCESS_KEY: 'x' };
     const ended = await doctor(['--cloud', 'aws:eu-central-1', '--json'], credentials);
     const [report] = JSON.parse(ended.out) as [{ cloud: string; region: string; findings: { name: string; isOk: boolean }[] }];
@@ -56,9 +56,9 @@ describe('doctor --cloud', () => {
     expect(ended.code).toBe(report.findings.every(({ isOk }) => isOk) ? 0 : 1);
   });
 
-  it.skipIf(!hasLibrary)('looks at the region that is set, through the proxy that is set', async () => {
+  it.skipIf(!hasLibrary)('uses the configured region and proxy', async () => {
     const asked: string[] = [];
-    // Behind it is a host that nobody reaches otherwise.
+    // The endpoint URL is reachable only through this proxy.
     const proxy = createServer((request, response) => {
       asked.push(new URL(request.url ?? '').host);
       const onward = requestTo(ec2.url, { method: 'POST', headers: request.headers }, (answer) => {
@@ -77,15 +77,15 @@ describe('doctor --cloud', () => {
     await new Promise((done) => proxy.close(done));
   });
 
-  it.each(['aws', 'gce'])('says what is missing without credentials at %s', async (name) => {
+  it.each(['aws', 'gce'])('reports missing credentials for %s', async (name) => {
     const ended = await doctor(['--cloud', name]);
     expect(ended.code).toBe(1);
     expect(ended.out).toMatch(/BROKEN {2}credentials/);
-    expect(ended.out).toContain('remedy: ');
-    expect(ended.err).toContain(`would not get through at: ${name}`);
+    expect(ended.out).toContain('fix: ');
+    expect(ended.err).toContain(`would fail at: ${name}`);
   });
 
-  it('prints the rights that a launch needs, without credentials', async () => {
+  it('prints the permissions that a launch needs, without credentials', async () => {
     const { Version, Statement } = JSON.parse((await doctor(['--cloud', 'aws', '--rights'])).out);
     expect(Version).toBe('2012-10-17');
     expect(Statement.length).toBeGreaterThan(3);
@@ -93,9 +93,9 @@ describe('doctor --cloud', () => {
   });
 
   it.each([
-    ['awz', "'awz' is no cloud"],
-    ['--', 'is no cloud'],
-  ])('refuses %s', async (name, words) => {
+    ['awz', "'awz' is not a known cloud provider"],
+    ['--', 'invalid --cloud'],
+  ])('rejects %s', async (name, words) => {
     const ended = await doctor([`--cloud=${name}`]);
     expect(ended).toMatchObject({ code: 104, err: expect.stringContaining(words) });
   });

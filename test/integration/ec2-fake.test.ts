@@ -1,5 +1,5 @@
-// That the made-up EC2 of test/support/clouds is strict where emulators are lax: without this, tests over it would
-// prove less than they say. The client sends what it is told; nothing of the product is between.
+// Verifies that the fake EC2 in test/support/clouds is strict where emulators are lenient, which the tests that use it
+// rely on. Requests go through a minimal client, without any product code.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { RunInstancesInput, SendToEc2 } from '../../bootstrap/clouds/aws/shapes.ts';
@@ -20,7 +20,7 @@ const request: RunInstancesInput = {
   TagSpecifications: [],
 };
 
-describe('the made-up EC2', () => {
+describe('the fake EC2', () => {
   let fake: FakeEc2;
   let send: SendToEc2;
   beforeEach(async () => {
@@ -34,7 +34,7 @@ describe('the made-up EC2', () => {
       (error: Error) => error.name,
     );
 
-  it('gives the same machines for a token, and refuses another request under it', async () => {
+  it('returns the same instances for a client token, and rejects a different request with that token', async () => {
     const first = await send('RunInstances', request);
     expect((await send('RunInstances', request)).Instances).toEqual(first.Instances);
     expect(first.Instances?.length).toBe(2);
@@ -42,13 +42,13 @@ describe('the made-up EC2', () => {
     expect(await codeOf(send('RunInstances', { ...request, MaxCount: 3 }))).toBe('IdempotentParameterMismatch');
   });
 
-  it('takes 16 KB of user data and not a byte more', async () => {
+  it('accepts at most 16 KB of user data', async () => {
     const of = (bytes: number) => ({ ...request, ClientToken: String(bytes), UserData: Buffer.alloc(bytes).toString('base64') });
     expect(await codeOf(send('RunInstances', of(16_384)))).toBe('none');
     expect(await codeOf(send('RunInstances', of(16_385)))).toBe('InvalidParameterValue');
   });
 
-  it('shows a machine late, lets it boot, and lets it go slowly', async () => {
+  it('lists an instance after a delay, and boots and terminates it gradually', async () => {
     const { Instances = [] } = await send('RunInstances', { ...request, MaxCount: 1 });
     const InstanceIds = [Instances[0]?.InstanceId ?? ''];
     const state = async () => (await send('DescribeInstances', { InstanceIds })).Reservations?.[0]?.Instances?.[0]?.State?.Name;
@@ -63,7 +63,7 @@ describe('the made-up EC2', () => {
     expect(await state()).toBe('terminated');
   });
 
-  it('tells a malformed id from an unknown one, and ends all or none', async () => {
+  it('distinguishes a malformed ID from an unknown one, and terminates all instances or none', async () => {
     expect(await codeOf(send('TerminateInstances', { InstanceIds: ['i-xyz'] }))).toBe('InvalidInstanceID.Malformed');
     const { Instances = [] } = await send('RunInstances', { ...request, MaxCount: 1 });
     fake.advance(20_000);
@@ -72,7 +72,7 @@ describe('the made-up EC2', () => {
     expect(fake.region(region).alive().length).toBe(1);
   });
 
-  it('has pages of 5 to 1000 and tokens of its own', async () => {
+  it('paginates with 5 to 1000 results and accepts only its own tokens', async () => {
     expect(await codeOf(send('DescribeInstances', { MaxResults: 4 }))).toBe('InvalidParameterValue');
     expect(await codeOf(send('DescribeInstances', { NextToken: 'x' }))).toBe('InvalidNextToken');
     await send('RunInstances', { ...request, MaxCount: 12 });
@@ -82,7 +82,7 @@ describe('the made-up EC2', () => {
     expect((await send('DescribeInstances', { MaxResults: 5, NextToken })).Reservations?.length).toBe(5);
   });
 
-  it('runs out of requests, and of processors', async () => {
+  it('enforces the request rate limit and the vCPU quota', async () => {
     fake.region(region).limits.cores = 3;
     expect(await codeOf(send('RunInstances', request))).toBe('VcpuLimitExceeded');
     const codes = new Set<string>();
@@ -92,7 +92,7 @@ describe('the made-up EC2', () => {
     expect(await codeOf(send('DescribeAvailabilityZones', {}))).toBe('none');
   });
 
-  it('refuses a misspelt parameter, an unsigned request, a strange key and region', async () => {
+  it('rejects a misspelled parameter, an unsigned request, and an unknown key or region', async () => {
     expect(await codeOf(send('RunInstances', { ...request, ShutdownBehaviour: 'x' } as RunInstancesInput))).toBe('UnknownParameter');
     const unsigned = await fetch(fake.url, { method: 'POST', body: 'Action=DescribeAvailabilityZones&Version=2016-11-15' });
     expect([unsigned.status, await unsigned.text()]).toEqual([403, expect.stringContaining('MissingAuthenticationToken')]);

@@ -84,7 +84,7 @@ describe('the diagnosis', () => {
     });
   });
 
-  it('tells a port without TLS from a certificate problem', async () => {
+  it('distinguishes a port without TLS from a certificate problem', async () => {
     const diagnosis = diagnosisOf(await http(`https://${await respondWith(200, '')}/`));
     expect(diagnosis.text).toMatch(/^the port does not use TLS \(.+\)$/);
   });
@@ -130,13 +130,13 @@ describe.each([
       ': late',
     ],
     ['never', (_request, response) => response.writeHead(400).flushHeaders(), ''],
-  ])('shows a refused handshake whose body arrives %s', async (_when, listener, body) => {
+  ])('shows a rejected handshake whose body arrives %s', async (_when, listener, body) => {
     const error = await firstError('websocket', { url: `ws://${await serve(listener)}/?token=s3cr3t-value`, ...client });
     expect(error.example).toBe(`the WebSocket handshake returned 400${body}`);
     expect(diagnosisOf(error).remedy).toContain('protocol: socket.io');
   });
 
-  it('says what arrived instead of the welcome', async () => {
+  it('reports what arrived instead of the welcome message', async () => {
     const server = createServer();
     new WebSocketServer({ server }).on('connection', (socket) => {
       for (const message of ['hello', '{"type":"denied","token":"abc"}']) socket.send(message);

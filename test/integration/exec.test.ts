@@ -1,5 +1,5 @@
-// The exec endpoint type with real programs: the examples of the documentation against real servers, and programs that
-// break the contract in every way it names. Nothing may be left behind, whoever dies.
+// Tests the exec endpoint type with real programs: the documented examples against real servers, and programs that
+// violate each rule of the protocol. No process may be left behind, whichever side exits.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -59,7 +59,7 @@ async function run(behavior: object, how?: Run): Promise<WorkerLab> {
   return lab;
 }
 
-/** Processes whose command line holds the text. */
+/** Returns the processes whose command line contains the text. */
 function processesWith(text: string): number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
@@ -93,13 +93,13 @@ describe('examples', () => {
     expect(lab.counts()).toEqual({ started: 5, finished: 5, failed: 0 });
   });
 
-  it.skipIf(python.isMissing)(python.title("tcp_echo.py: a target that is not there is the target's fault"), async () => {
+  it.skipIf(python.isMissing)(python.title('tcp_echo.py: an unreachable target counts as a target error'), async () => {
     const lab = await run({ command: ['python3', './tcp_echo.py'], settings: { host: '127.0.0.1', port: 1 } });
     expect(causesOf(lab)).toEqual(['target connect-refused']);
     expect(lab.counts()).toEqual({ started: 1, finished: 0, failed: 1 });
   });
 
-  it.skipIf(curl.isMissing)(curl.title('probe.sh: one endpoint a process'), async () => {
+  it.skipIf(curl.isMissing)(curl.title('probe.sh: one endpoint per process'), async () => {
     const port = await listen(createHttpServer((_request, response) => response.end('ok')));
     const url = `http://127.0.0.1:${port}/`;
     const metrics = { probe_ms: { kind: 'trend', unit: 'ms' }, probe_ok: { kind: 'rate', unit: 'percent' } };
@@ -109,7 +109,7 @@ describe('examples', () => {
     expect(causesOf(lab)).toEqual([]);
   });
 
-  it.skipIf(supervised.isMissing)(supervised.title('sipp_supervisor.py: calls, failures and single response times'), async () => {
+  it.skipIf(supervised.isMissing)(supervised.title('sipp_supervisor.py: calls, failures and individual response times'), async () => {
     const answering = spawn('sipp', ['-sn', 'uas', '-i', '127.0.0.1', '-p', '15072', '-nostdin'], { stdio: 'ignore' });
     cleanups.push(() => answering.kill('SIGKILL'));
     await expect.poll(() => readFileSync('/proc/net/udp', 'utf8').includes(':3AE0')).toBe(true);
@@ -132,30 +132,30 @@ describe('examples', () => {
   });
 });
 
-/** A program in one line of shell: `setup` is read and answered, then the script. */
+/** A one-line shell program that reads `setup`, responds with `ready`, and then runs the script. */
 const program = (script: string) => ({ command: ['sh', '-c', `read -r setup; echo '{"type":"ready"}'; read -r start; ${script}`] });
 
-describe('a program that breaks the contract', () => {
+describe('a program that violates the protocol', () => {
   const loop = 'while :; do echo \'{"type":"alive"}\'; done';
   it.each([
-    ['ends before it is done', program('exit 3'), 'simulator-crashed'],
-    ['ends and leaves a child behind', program('sleep 989.1 & exit 3'), 'simulator-crashed'],
-    ['is not there', { command: ['quilt-no-such-program'] }, 'simulator-crashed'],
-    ['writes what is no JSON', program('echo hello; sleep 60'), 'simulator-garbage'],
+    ['exits before it is done', program('exit 3'), 'simulator-crashed'],
+    ['exits and leaves a child behind', program('sleep 989.1 & exit 3'), 'simulator-crashed'],
+    ['does not exist', { command: ['quilt-no-such-program'] }, 'simulator-crashed'],
+    ['writes invalid JSON', program('echo hello; sleep 60'), 'simulator-garbage'],
     ['writes an unknown message', program('echo \'{"type":"dance"}\'; sleep 60'), 'simulator-garbage'],
     [
-      'writes a line without an end',
+      'writes an unterminated line',
       { ...program('head -c 100000 /dev/zero | tr "\\0" x; sleep 60'), lineBytesMax: 1000 },
       'simulator-garbage',
     ],
     ['writes more lines than allowed', { ...program(loop), linesPerSecondMax: 100 }, 'simulator-flood'],
     ['reports an undeclared metric', program('echo \'{"type":"sample","metric":"what","value":1}\'; sleep 60'), 'simulator-unknown-metric'],
     [
-      'reports a share where true or false is meant',
+      'reports a fraction instead of true or false',
       { ...program('echo \'{"type":"sample","metric":"ok","value":0.25}\'; sleep 60'), metrics: { ok: { kind: 'rate' } } },
       'simulator-unknown-metric',
     ],
-    ['says nothing any more', { ...program('sleep 60'), heartbeat: '300ms' }, 'simulator-silent'],
+    ['stops sending heartbeats', { ...program('sleep 60'), heartbeat: '300ms' }, 'simulator-silent'],
     ['is never ready', { command: ['sleep', '61'], startTimeout: '300ms' }, 'simulator-silent'],
     ['ignores stop', program('while :; do echo \'{"type":"alive"}\'; sleep 0.2; done'), 'simulator-overstayed'],
   ])('%s', async (_name, behavior, cause) => {
@@ -165,8 +165,8 @@ describe('a program that breaks the contract', () => {
   });
 });
 
-describe('nothing left behind', () => {
-  it('kills the children of a program with it', async () => {
+describe('process cleanup', () => {
+  it("kills a program's children along with it", async () => {
     const lab = await start(program('sleep 987.1 & sleep 987.2'), { forMs: '60s' });
     lab.grant(60_000);
     lab.load(lab.shards[0] as NonNullable<(typeof lab.shards)[0]>);
@@ -175,7 +175,7 @@ describe('nothing left behind', () => {
     await expect.poll(() => processesWith('987.'), { timeout: 5000 }).toEqual([]);
   });
 
-  it('stops programs at once when the grant passes', async () => {
+  it('stops programs immediately when the grant expires', async () => {
     const lab = await start(program('sleep 988.1'), { forMs: '60s' });
     lab.grant(700);
     lab.load(lab.shards[0] as NonNullable<(typeof lab.shards)[0]>);

@@ -1,5 +1,5 @@
-// The first ten minutes of somebody who has read nothing: an address is enough for a result, the usual slips are
-// answered with what was meant, and Ctrl-C before anything has begun leaves nothing behind.
+// Tests the first minutes of a user who has not read the documentation. A URL is enough to get a result, common
+// mistakes get a suggestion, and Ctrl-C before the run starts leaves nothing behind.
 
 import { once } from 'node:events';
 import { existsSync, readdirSync } from 'node:fs';
@@ -17,19 +17,19 @@ beforeAll(async () => {
 }, PATIENCE_MS);
 afterAll(() => kit.close());
 
-it('an address without its scheme gives a result, and the file that says the same', { timeout: PATIENCE_MS }, async () => {
+it('a URL without a scheme produces a result and an equivalent scenario file', { timeout: PATIENCE_MS }, async () => {
   const ran = await kit.run('--users', '5', '--for', '2s', new URL(kit.target.url).host, '--json');
   expectPassed(ran.code, ran.out(), ran.err());
   const { requests, thresholds, nodes } = JSON.parse(ran.out()) as Summary;
   expect(requests?.rows[0]).toMatchObject({ name: 'GET /', failed: 0 });
   expect(thresholds).toHaveLength(2);
-  // So small a load needs one node, which is there in a third of the time of four.
+  // Such a small load needs only one node, which starts three times faster than four.
   expect(nodes.filter(({ role }) => role === 'load')).toHaveLength(1);
-  const file = /this run as a scenario file: (.*)/.exec(ran.err())?.[1] ?? '';
+  const file = /the scenario of this run is saved in (.*)/.exec(ran.err())?.[1] ?? '';
   expect((await kit.run('validate', file)).code).toBe(0);
 });
 
-it('the target takes anybody who has only its addresses', { timeout: PATIENCE_MS }, async () => {
+it('the embedded target accepts clients that know only its addresses', { timeout: PATIENCE_MS }, async () => {
   const socket = new WebSocket(kit.target.wsUrl);
   const answer = new Promise((resolve) => socket.addEventListener('message', ({ data }) => resolve(data)));
   socket.addEventListener('open', () => socket.send('hello'));
@@ -41,13 +41,13 @@ it('the target takes anybody who has only its addresses', { timeout: PATIENCE_MS
   expect((JSON.parse(ran.out()) as Summary).requests?.rows.find(({ name }) => name === 'INVITE')).toMatchObject({ failed: 0 });
 });
 
-it.each(['http', 'whep'])('a service for %s that is not up is told before the load', { timeout: PATIENCE_MS }, async (scheme) => {
+it.each(['http', 'whep'])('reports an unreachable %s service before the load starts', { timeout: PATIENCE_MS }, async (scheme) => {
   const server = createServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => server.once('listening', resolve));
   const { port } = server.address() as { port: number };
   await new Promise((resolve) => server.close(resolve));
   const { code, err } = await kit.run(`${scheme}://127.0.0.1:${port}/`, '--for', '30s');
-  expect(err()).toContain(`nothing listens at 127.0.0.1:${port}: connection refused`);
+  expect(err()).toContain(`nothing is listening at 127.0.0.1:${port}: connection refused`);
   expect(code).toBe(104);
 });
 
@@ -93,7 +93,7 @@ const inside = (folder: string): string[] => (existsSync(folder) ? readdirSync(f
 it.each<[string, string[], string]>([
   ['a seed', ['seed'], '.quilt'],
   ['a launch', ['launch', 'mine.yaml', '--on', 'local:eu:c1=1', '--yes', '--run-folder', 'launched'], 'launched'],
-])('%s is interrupted before its swarm is there', { timeout: PATIENCE_MS }, async (_what, args, folder) => {
+])('%s is interrupted before its swarm has formed', { timeout: PATIENCE_MS }, async (_what, args, folder) => {
   const place = join(kit.folder, folder);
   kit.environment.QUILT_LOCAL_MACHINES = join(kit.folder, 'machines');
   const ran = kit.start(...args);
@@ -101,7 +101,7 @@ it.each<[string, string[], string]>([
   while (inside(place).length === 0) await new Promise((resolve) => setTimeout(resolve, 2));
   ran.child.kill('SIGINT');
   expect(await ran.ended, ran.err()).toBe(105);
-  expect(ran.err()).toContain('stopped by a signal before it began');
+  expect(ran.err()).toContain('stopped by a signal before it started');
   expect(inside(place).filter((name) => name !== 'launches')).toEqual([]);
   expect(kit.processes()).toEqual([]);
 });

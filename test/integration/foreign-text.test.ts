@@ -1,6 +1,6 @@
-// What comes from elsewhere is text, on every line that a command shows: names with escape codes, line breaks and marks
-// that turn the direction of writing, in files, folders, summaries, records and answers of other nodes. And a ticket that
-// was pasted into the wrong place is repeated by no complaint.
+// Verifies that every command sanitizes untrusted text in its output: escape codes, line breaks and bidirectional
+// control characters in files, folders, summaries, records and responses from other nodes. Also verifies that no error
+// message echoes a ticket that was pasted into the wrong argument.
 
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -16,18 +16,18 @@ import { renderCompactSummary } from '../../tools/scoreboard/summary-compact.ts'
 import { sampleAggregate, sampleFacts } from '../support/sample-run.ts';
 import { builtProgram } from '../support/shared-build.ts';
 
-/** Clears the screen, forges a line, turns the writing around, and begins a C1 sequence. */
+/** Clears the screen, forges a line, reverses the text direction, and starts a C1 sequence. */
 const EVIL = 'x\u001b[2J\u0007\nFORGED\r\u202ey\u009b1m';
-/** Whatever a terminal would obey. Lines of our own end with \n, and nothing here is painted. */
+/** Anything that a terminal would interpret. The product's own lines end with a line feed, and color is off. */
 const OBEYED = /[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]|^\s*FORGED/m;
 
 const entry = await builtProgram();
 const folder = mkdtempSync(join(tmpdir(), 'quilt-foreign-'));
 let control: ControlServer;
 
-/** What the program decides by, and no person ever names. */
+/** Keys with enumerated values, which never hold user-defined text. */
 const CLOSED = new Set(['kind', 'unit', 'state', 'level', 'verdict', 'exit', 'end', 'code', 'side', 'role', 'type', 'vendor']);
-/** A document whose every free text is hostile. */
+/** Appends the hostile text to every free-form string in a document. */
 function poisoned(value: unknown, key = ''): unknown {
   if (typeof value === 'string') return CLOSED.has(key) ? value : value + EVIL;
   if (Array.isArray(value)) return value.map((each) => poisoned(each, key));
@@ -109,14 +109,14 @@ async function said(...args: string[]): Promise<string> {
 it.concurrent.each<[string, string[], string]>([
   ['plan', [`good${EVIL}.yaml`], 'callers'],
   ['validate', [`good${EVIL}.yaml`], 'valid'],
-  ['validate', [`bad${EVIL}.yaml`], 'is not known here'],
+  ['validate', [`bad${EVIL}.yaml`], 'is not a known key here'],
   ['run', [`none${EVIL}.yaml`], 'none'],
   ['compare', ['summary.json', 'summary.json', '--max-worse', '10%'], 'REQUESTS'],
   ['compare', [`none${EVIL}`, 'summary.json'], 'does not exist'],
   ['report', [`none${EVIL}`], 'none'],
   ['status', ['live'], 'shards owned'],
   ['status', ['.'], 'report'],
-  ['status', [`none${EVIL}`], 'no run folder'],
+  ['status', [`none${EVIL}`], 'the run folder'],
   ['logs', ['nobody', 'live'], 'nodes: n'],
   ['scale', [`g${EVIL}`, `2${EVIL}`, 'live'], 'a multiplier'],
   ['reap', [], 'r2'],
@@ -160,9 +160,9 @@ it.concurrent.each([
   ['reap', ticket],
   ['prices', '--refresh', ticket],
   ['console', ticket],
-])('a ticket is not repeated by %s', { timeout: 60_000 }, async (...args) => {
+])('%s does not echo a ticket', { timeout: 60_000 }, async (...args) => {
   const shown = await said(...args);
   expect(shown).not.toBe('');
-  // Not even half of it.
+  // Not even a part of it may appear.
   expect(shown).not.toContain(ticket.slice(60, 120));
 });

@@ -1,6 +1,7 @@
-// tshark as the judge of H.323: whole calls between our stack and the embedded target, which share their codecs and so
-// would agree on any mistake, and the messages that stand for a real peer in test/unit/h323-peer.test.ts. The orders
-// are those of H323Plus and GnuGk. `>` is what the caller sends, `<` what it gets.
+// Uses tshark as an independent oracle for H.323. It decodes whole calls between our stack and the embedded target,
+// which share their codecs and would therefore agree on any mistake, and the recorded peer messages of
+// test/unit/h323-peer.test.ts. The expected sequences are those of H323Plus and GnuGk: `>` is a message that the caller
+// sends, and `<` one that it receives.
 
 import { beforeAll, describe, expect, test } from 'vitest';
 import { NodeTcp } from '../../node/h323/tcp.ts';
@@ -30,10 +31,10 @@ interface Story {
   readonly audio?: string;
   readonly video?: string;
   readonly during?: (watched: Watched) => Promise<void>;
-  /** Each in its order, with anything between. */
+  /** Message sequences that must occur in order. Other messages may come in between. */
   readonly orders: readonly string[];
   readonly hasOwnH245?: boolean;
-  /** Values that tshark must find somewhere in it. */
+  /** Field values that tshark must find somewhere in the call. */
   readonly values?: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -74,7 +75,7 @@ const STORIES: Readonly<Record<string, Story>> = {
     orders: ['>masterSlaveDetermination <callProceeding'],
     values: { 'h225.fastStart': ['2'], 'h225.parallelH245Control': ['2'] },
   },
-  'fast connect and tunnelling refused': {
+  'fast connect and tunneling rejected': {
     procedures: FAST,
     audio: 'opus',
     target: { h323FastConnect: 'off', h323Tunnelling: 'off' },
@@ -110,14 +111,14 @@ const STORIES: Readonly<Record<string, Story>> = {
 
 async function record(name: string, story: Story): Promise<Recorded[]> {
   const messages: Recorded[] = [];
-  // Without media nothing goes to the ports that the caller names.
+  // Media is off, so nothing is sent to the ports that the caller advertises.
   const target = await startTarget({ sip: 'off', h323Port: 0, sipMedia: 'none', sipAnswerDelayMs: 0, ...story.target });
   const sockets = { tcp: recordingTcp(new NodeTcp(HOST), name, messages), network: recordingUdp(udpNetwork(), name, messages) };
   const { stack, terminal, close } = await openTerminal({ procedures: story.procedures }, sockets);
   try {
     const auth = story.target?.gatekeeperAuth === 'on' ? { user: 'ann', password: 'secret' } : null;
     const registration = target.gatekeeperPort === null ? null : register(terminal, { host: HOST, port: target.gatekeeperPort }, auth);
-    await until('it is registered', () => registration?.state() !== 'registering');
+    await until('the terminal is registered', () => registration?.state() !== 'registering');
     const address = registration === null ? { host: HOST, port: target.h323Port! } : null;
     const watched = dial(terminal, 'echo', address, mediaAt(5000, story.audio, story.video));
     expect(await watched.event('opened')).toMatchObject({ declined: [] });
@@ -127,9 +128,9 @@ async function record(name: string, story: Story): Promise<Recorded[]> {
     await watched.response('round-trip');
     watched.call.hangUp();
     await watched.event('ended');
-    await until('its connections are closed', () => stack.gauges().connections === 0);
+    await until('the connections are closed', () => stack.gauges().connections === 0);
     registration?.unregister();
-    await until('it is unregistered', () => registration?.state() !== 'unregistering');
+    await until('the terminal is unregistered', () => registration?.state() !== 'unregistering');
     return messages;
   } finally {
     await close();
@@ -166,7 +167,7 @@ describe.skipIf(tshark.isMissing)(tshark.title('tshark'), () => {
     decoded = decodeByTshark([...ours.flat(), ...theirs, cut], [INFO, 'frame.protocols', ...FINDINGS, ...asked]);
   }, 120_000);
 
-  test('reads every message as H.225.0 or H.245, and remarks only on the one that was cut for it', () => {
+  test('decodes every message as H.225.0 or H.245, and flags only the deliberately truncated one', () => {
     const isGood = ({ fields }: Decoded) => /h2[24]5/.test(fields['frame.protocols']!) && FINDINGS.every((field) => fields[field] === '');
     expect(decoded.filter((each) => !isGood(each)).map(({ story, fields }) => `${story}: ${Object.values(fields).join(' ')}`)).toEqual([
       expect.stringMatching(/^cut: .*:h245/),
@@ -184,7 +185,7 @@ describe.skipIf(tshark.isMissing)(tshark.title('tshark'), () => {
     }
   });
 
-  test("the peer's messages are what their names say", () => {
+  test('the peer messages match their names', () => {
     const names = [...PEER_MESSAGES.keys()];
     const lines = decoded.filter(({ story }) => story === 'peer').map((message, index) => `${names[index]}: ${namesOf(message).join(' ')}`);
     expect(lines.join('\n')).toMatchInlineSnapshot(`

@@ -1,5 +1,5 @@
-// Servers that do to viewers what servers do: each fault is told by its cause, with what was asked for, and the viewer
-// tries again as a player would.
+// Tests HLS viewers against misbehaving servers. Each fault is reported with its cause and the requested resource, and
+// the viewer retries as a player would.
 
 import { once } from 'node:events';
 import { createServer, type Server, type ServerResponse } from 'node:http';
@@ -41,7 +41,7 @@ it.concurrent.each([
   ['gone', /^status-404: segment \/gone\.ts returned 404: not here$/],
   ['long', /^garbage: playlist \/long\.m3u8 at 127\.0\.0\.1:\d+: a body of more than 8 MiB$/],
   ['page', /^playlist-malformed: http:\/\/127\.0\.0\.1:\d+\/page\.m3u8: not a playlist: "<html>log in"$/],
-  ['short', /^check-failed:segment is media: short\.ts: no time stamps$/],
+  ['short', /^check-failed:segment is media: short\.ts: no timestamps$/],
 ])('a stream that is %s', async (name, example) => {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/${name}.m3u8`;
   const { failures, stallsMs } = await watchHls({ url, verify: true }, 10, (seen) => seen.failures.length > 0);

@@ -1,5 +1,5 @@
-// Viewers in front of streams that ffmpeg made and nginx serves, as a webcast's origin does: plain, over TLS, over HTTP/2.
-// The server's log is the truth about what was asked for.
+// Tests HLS viewers against streams that ffmpeg produces and nginx serves, like a webcast origin, over plain HTTP, TLS
+// and HTTP/2. The nginx access log is the reference for what was requested.
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type LiveServer, startLiveServer } from '../support/live/nginx.ts';
@@ -9,7 +9,7 @@ import { needs } from '../support/parts.ts';
 const parts = needs('nginx', 'ffmpeg');
 const SECONDS = 2.5;
 
-describe.skipIf(parts.isMissing)(parts.title('viewers of a stream at nginx'), () => {
+describe.skipIf(parts.isMissing)(parts.title('viewers of a stream served by nginx'), () => {
   let server: LiveServer;
   beforeAll(async () => {
     server = await startLiveServer();
@@ -30,7 +30,7 @@ describe.skipIf(parts.isMissing)(parts.title('viewers of a stream at nginx'), ()
     expect(failures).toEqual([]);
     expect(stallsMs).toEqual([]);
     expect(firstFrameMs).toBeLessThan(SECONDS * 1000);
-    // Three segments of a second, and up to one for the playlist.
+    // Three one-second segments, plus up to one second for the playlist.
     expect(latencyMs).toBeGreaterThan(2000);
     expect(latencyMs).toBeLessThan(4500);
     const seen = server.requests().filter(({ path }) => path.endsWith(query));

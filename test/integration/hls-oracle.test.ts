@@ -1,5 +1,6 @@
-// Our viewers beside hls.js in Chromium, in front of the same stream on lines of the same rate: both must see the same,
-// within what is stated here. The stream is the target's, with renditions of 0.3, 1 and 3 Mbit/s in segments of 2 s.
+// Compares our HLS viewer with hls.js in Chromium on the same stream and at the same bandwidth. Both must measure the
+// same values within the tolerances below. The stream comes from the embedded target, with renditions of 0.3, 1 and 3
+// Mbit/s in 2 s segments.
 
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -15,7 +16,7 @@ const LATENCY_MS = 2000;
 
 const parts = needs('chromium');
 
-describe.skipIf(parts.isMissing)(parts.title('a viewer sees what hls.js shows'), () => {
+describe.skipIf(parts.isMissing)(parts.title('a viewer matches hls.js'), () => {
   let browser: Browser;
   let target: Target;
   beforeAll(async () => {
@@ -30,7 +31,7 @@ describe.skipIf(parts.isMissing)(parts.title('a viewer sees what hls.js shows'),
   it.concurrent.each([
     [2000, 360, 1_000_000],
     [250, 180, 300_000],
-  ])('on a line of %d kbit/s', async (kbps, height, bps) => {
+  ])('at a bandwidth of %d kbit/s', async (kbps, height, bps) => {
     const url = `${target.url}/live/master.m3u8`;
     const seconds = 9;
     const lines = [{ share: '100%', down: `${kbps}kbit` }];

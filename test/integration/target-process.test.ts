@@ -1,5 +1,5 @@
-// The target as a program: the ready line, both ways to end it, wrong arguments. It is started on the Node that runs
-// this test, with types stripped, because a test runner accepts syntax that Node refuses.
+// Tests the embedded target as a process: its ready line, both ways to stop it, and invalid arguments. It runs directly
+// on Node with type stripping, because a test runner accepts syntax that Node rejects.
 
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ interface Ready {
   sipPort: number;
 }
 
-/** Waits for what is sure to come; the bound is for a busy machine, and only a failure ever reaches it. */
+/** Polls for a condition that is certain to occur. The timeout allows for a busy machine and is reached only on failure. */
 const eventually = <Value>(read: () => Value) => expect.poll(read, { timeout: 10_000, interval: 5 });
 
 const children: ChildProcessWithoutNullStreams[] = [];
@@ -41,7 +41,7 @@ function launch(...flags: string[]) {
         stdout += chunk;
         if (stdout.endsWith('\n')) resolve(JSON.parse(stdout));
       });
-      void exited.then((end) => reject(new Error(`ended before it was ready: ${JSON.stringify(end)}`)));
+      void exited.then((end) => reject(new Error(`exited before it was ready: ${JSON.stringify(end)}`)));
     });
   return { child, exited, ready };
 }
@@ -63,7 +63,7 @@ async function enterRoom(url: string): Promise<WebSocket> {
   return socket;
 }
 
-test('SIGTERM: the room is closed politely, requests in flight are answered, exit 0', async () => {
+test('SIGTERM: closes the room gracefully, completes in-flight requests, and exits with 0', async () => {
   const { child, exited, ready } = launch('--service-time-ms', '60', '--exit-on-stdin-close', '--max-drain-ms', '20000');
   const { url, wsUrl, sipPort, ready: isReady } = await ready();
   expect(sipPort).toBeGreaterThan(0);
@@ -78,7 +78,7 @@ test('SIGTERM: the room is closed politely, requests in flight are answered, exi
   expect(await exited).toEqual({ code: 0, signal: null, stderr: '' });
 });
 
-test('SIGTERM: a hung request does not hold it', async () => {
+test('SIGTERM: a hung request does not block the exit', async () => {
   const { child, exited, ready } = launch('--hang-rate', '1');
   const { url } = await ready();
   const hung = fetch(`${url}/api/meetings`).catch((error: Error) => error);
@@ -88,14 +88,14 @@ test('SIGTERM: a hung request does not hold it', async () => {
   expect(await hung).toBeInstanceOf(Error);
 });
 
-test('with --exit-on-stdin-close the end of stdin ends it, which is how it follows its parent', async () => {
+test('with --exit-on-stdin-close, exits when stdin closes, and thus with its parent', async () => {
   const { child, exited, ready } = launch('--exit-on-stdin-close');
   await ready();
   child.stdin.end();
   expect(await exited).toMatchObject({ code: 0, stderr: '' });
 });
 
-test('without the flag it outlives its stdin', async () => {
+test('without the flag, keeps running after stdin closes', async () => {
   const { child, exited, ready } = launch();
   const { url } = await ready();
   child.stdin.end();
@@ -105,19 +105,19 @@ test('without the flag it outlives its stdin', async () => {
   expect(await exited).toMatchObject({ code: 0 });
 });
 
-test('wrong values: exit 104 with every one of them', async () => {
+test('invalid values: exits with 104 and lists all of them', async () => {
   const { code, stderr } = await launch('--error-rate', 'much', '--seed=-1', '--heartbeat-ms', '').exited;
   expect(code).toBe(104);
   for (const word of ['errorRate', 'seed', 'heartbeatMs', '3 problems']) expect(stderr).toContain(word);
 });
 
-test('a flag that is none: exit 104 with the nearest one', async () => {
+test('an unknown flag: exits with 104 and suggests the closest one', async () => {
   const { code, stderr } = await launch('--error-rat', '1').exited;
   expect(code).toBe(104);
   expect(stderr).toContain('--error-rate');
 });
 
-test('a port in use: exit 104 with a line that says so', async () => {
+test('a port in use: exits with 104 and reports it', async () => {
   const squatter = createServer().listen(0, '127.0.0.1');
   await once(squatter, 'listening');
   const { port } = squatter.address() as { port: number };

@@ -1,5 +1,5 @@
-// The target's signalling rooms over loopback with real ws clients: the door, presence, fan-out, the bounds that
-// protect the server, and how meetings and the server end for those connected.
+// Tests the embedded target's signaling rooms over loopback with real ws clients: admission, presence, fan-out, the
+// limits that protect the server, and what connected clients see when a meeting or the server ends.
 
 import { request } from 'node:http';
 import { Pool } from 'undici';
@@ -13,7 +13,7 @@ interface Message {
   [key: string]: unknown;
 }
 
-/** A client that keeps everything it heard. */
+/** A client that records every message it receives. */
 interface Listener {
   socket: WebSocket;
   heard: Message[];
@@ -29,7 +29,7 @@ interface Seat {
   roomUrl: string;
 }
 
-/** Waits for what is sure to come; the bound is for a busy machine, and only a failure ever reaches it. */
+/** Polls for a condition that is certain to occur. The timeout allows for a busy machine and is reached only on failure. */
 const eventually = <Value>(read: () => Value) => expect.poll(read, { timeout: 10_000, interval: 5 });
 
 const cleanups: (() => Promise<unknown> | unknown)[] = [];
@@ -56,7 +56,7 @@ async function start(options: Partial<TargetOptions> = {}) {
   return { target, call, meeting, seat };
 }
 
-/** Connects without waiting; `next('welcome')` tells when the server has let it in. */
+/** Connects without waiting. `next('welcome')` resolves once the server has admitted the client. */
 function listen(url: string, options: ClientOptions = {}): Listener {
   const socket = new WebSocket(url, options);
   const heard: Message[] = [];
@@ -107,8 +107,8 @@ async function fullRoom(count: number, options: Partial<TargetOptions> = {}) {
   return { ...parts, seats, listeners };
 }
 
-describe('the door', () => {
-  test('only a token of this meeting opens it', async () => {
+describe('admission', () => {
+  test('admits only a token of this meeting', async () => {
     const { target, call, meeting, seat } = await start();
     const other = await call<{ id: string; passcode: string }>('POST', '/api/meetings', { title: 'other' });
     const stranger = await call<Seat>('POST', `/api/meetings/${other.id}/participants`, { name: 's', passcode: other.passcode });
@@ -121,7 +121,7 @@ describe('the door', () => {
     expect(target.stats().requests.byRoute['GET /rooms/:meetingId']).toEqual({ 101: 1, 401: 2, 404: 2 });
   });
 
-  test('a broken handshake is a 400 and is accounted for', async () => {
+  test('responds to a malformed handshake with 400 and counts it', async () => {
     const { target, seat } = await start();
     const { roomUrl } = await seat('a');
     const status = await new Promise<number | undefined>((resolve, reject) => {
@@ -134,7 +134,7 @@ describe('the door', () => {
     expect(target.stats().requests).toMatchObject({ active: 0, byRoute: { 'GET /rooms/:meetingId': { 400: 1 } } });
   });
 
-  test('upgrades meet the injected faults too', async () => {
+  test('injected faults also apply to upgrades', async () => {
     const { target, call, seat } = await start();
     const { roomUrl } = await seat('a');
     await call('PATCH', '/api/settings', { errorRate: 1 });
@@ -153,7 +153,7 @@ describe('the door', () => {
 });
 
 describe('in the room', () => {
-  test('presence tells the others who comes, mutes, and goes', async () => {
+  test('presence notifies the others of joins, mutes and leaves', async () => {
     const { listeners, seats, target } = await fullRoom(2);
     const [first, second] = listeners as [Listener, Listener];
     const secondId = seats[1]!.participantId;
@@ -170,7 +170,7 @@ describe('in the room', () => {
     await eventually(() => target.stats().sockets).toMatchObject({ active: 1, peak: 2, total: 2 });
   });
 
-  test('every message reaches everyone once, in the sender order, and the server counts agree', async () => {
+  test('every message reaches everyone once and in send order, and the server counts agree', async () => {
     const { listeners, seats, target } = await fullRoom(5);
     for (let index = 0; index < 20; index += 1) {
       for (const listener of listeners)
@@ -189,7 +189,7 @@ describe('in the room', () => {
     expect(target.stats().messages).toMatchObject({ in: 100, out: 500, presenceOut: 4 + 3 + 2 + 1, refused: 0 });
   });
 
-  test('rooms do not hear each other, and a ping is answered to its sender only', async () => {
+  test('rooms are isolated, and a pong goes only to the sender of the ping', async () => {
     const { call, listeners } = await fullRoom(2);
     const other = await call<{ id: string; passcode: string }>('POST', '/api/meetings', { title: 'other' });
     const outsider = await enter(
@@ -228,7 +228,7 @@ describe('in the room', () => {
 });
 
 describe('bounds', () => {
-  test('refused messages are answered, and the tenth ends the connection', async () => {
+  test('invalid messages get an error, and the tenth closes the connection', async () => {
     const { listeners, target } = await fullRoom(2, { messageBytesMax: 1_000 });
     const [bad, good] = listeners as [Listener, Listener];
     bad.send('not json');
@@ -245,20 +245,20 @@ describe('bounds', () => {
     expect(target.stats().sockets.closedForErrors).toBe(1);
   });
 
-  test('a frame far beyond the limit ends only its own connection', async () => {
+  test('a frame far above the limit closes only its own connection', async () => {
     const { listeners } = await fullRoom(2);
     listeners[0]!.send('x'.repeat(3 * 1_048_576));
     expect(await listeners[0]!.closed).toBe(1009);
     await listeners[1]!.next('left');
   });
 
-  test('a socket that does not read is dropped, the others lose nothing', async () => {
+  test('drops a socket that does not read, without loss for the others', async () => {
     const { listeners, target } = await fullRoom(3, { bufferedBytesMax: 65_536 });
     const [slow, sender, reader] = listeners as [Listener, Listener, Listener];
     slow.socket.pause();
     const body = 'x'.repeat(60_000);
     let sent = 0;
-    // The kernel's own buffers take some megabytes before the server sees any backlog.
+    // The kernel buffers several megabytes before the server sees any backlog.
     while (target.stats().sockets.slowDropped === 0 && sent < 2_000) {
       sender.send({ type: 'message', id: sent, body });
       await sender.next('message', sent);
@@ -271,7 +271,7 @@ describe('bounds', () => {
     expect(target.stats().sockets.active).toBe(2);
   });
 
-  test('a socket that no longer answers pings is dropped, one that does stays', async () => {
+  test('drops a socket that stops responding to pings, and keeps one that responds', async () => {
     const { target, seat } = await start({ heartbeatMs: 50 });
     const alive = await enter(await seat('alive'));
     const dead = await enter(await seat('dead'), { autoPong: false });
@@ -280,7 +280,7 @@ describe('bounds', () => {
     expect(target.stats().sockets).toMatchObject({ active: 1, silentDropped: 1 });
   });
 
-  test('large rooms stop presence, not messages', async () => {
+  test('large rooms suppress presence but still deliver messages', async () => {
     const { listeners, target } = await fullRoom(4, { presenceMembersMax: 2 });
     listeners[3]!.send({ type: 'message', id: 1, body: null });
     for (const listener of listeners) await listener.next('message');
@@ -290,7 +290,7 @@ describe('bounds', () => {
 });
 
 describe('endings', () => {
-  test('deleting a meeting tells and closes everyone in it, and its tokens are worth nothing', async () => {
+  test('deleting a meeting notifies and disconnects all participants, and invalidates its tokens', async () => {
     const { call, meeting, listeners, seats, target } = await fullRoom(2);
     await call('DELETE', `/api/meetings/${meeting.id}`);
     for (const listener of listeners) {
@@ -304,7 +304,7 @@ describe('endings', () => {
     await eventually(() => target.stats().sockets.active).toBe(0);
   });
 
-  test('removing a participant closes its socket and the room hears it', async () => {
+  test('removing a participant closes its socket and notifies the room', async () => {
     const { call, meeting, listeners, seats } = await fullRoom(2);
     await call('DELETE', `/api/meetings/${meeting.id}/participants/${seats[1]!.participantId}`);
     expect(await listeners[1]!.closed).toBe(1000);
@@ -312,7 +312,7 @@ describe('endings', () => {
     expect(await statusOfUpgrade(seats[1]!.roomUrl)).toBe(401);
   });
 
-  test('stopping closes rooms politely, and cuts who does not listen', async () => {
+  test('stopping closes rooms gracefully, and terminates unresponsive sockets', async () => {
     const { listeners, target } = await fullRoom(3, { drainMsMax: 200 });
     listeners[2]!.socket.pause();
     expect(await (target as Target).stop()).toEqual({ requestsCut: 0, socketsCut: 1 });

@@ -1,5 +1,5 @@
-// A client that is not ours calls the embedded target: SIPp with its built-in scenarios, over UDP and TCP, also by way
-// of an address given apart from the one that is called (-rsa).
+// Calls the embedded target with a third-party client: SIPp with its built-in scenarios, over UDP and TCP, and with a
+// sending address that differs from the called address (-rsa).
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -25,7 +25,7 @@ async function start(): Promise<{ target: Target; meetingId: string }> {
   return { target, meetingId: ((await created.json()) as { id: string }).id };
 }
 
-/** Exit code and the end of what SIPp said. */
+/** Returns SIPp's exit code and the end of its output. */
 async function sipp(...flags: string[]): Promise<{ code: number; output: string }> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-sipp-'));
   cleanups.push(() => rmSync(folder, { recursive: true, force: true }));
@@ -50,7 +50,7 @@ describe.skipIf(part.isMissing)(part.title('SIPp calls the target'), () => {
   test.each([
     ['UDP', ['-t', 'u1']],
     ['TCP, one connection', ['-t', 't1']],
-    ['TCP, a connection for each call', ['-t', 'tn', '-max_socket', '500']],
+    ['TCP, one connection per call', ['-t', 'tn', '-max_socket', '500']],
   ])('uac over %s', async (_name, flags) => {
     const { target, meetingId } = await start();
     const { code, output } = await sipp('-sn', 'uac', '-s', meetingId, ...flags, `127.0.0.1:${target.sipPort}`);
@@ -64,14 +64,14 @@ describe.skipIf(part.isMissing)(part.title('SIPp calls the target'), () => {
     expect(target.stats().participants).toMatchObject({ active: 0, total: CALLS });
   });
 
-  test('uac by way of the target (-rsa), to a domain of another name', async () => {
+  test('uac through the target (-rsa) to a different domain', async () => {
     const { target, meetingId } = await start();
     const { code, output } = await sipp('-sn', 'uac', '-s', meetingId, '-rsa', `127.0.0.1:${target.sipPort}`, '127.0.0.2:5060');
     expect({ code, output: code === 0 ? '' : output }).toEqual({ code: 0, output: '' });
     expect(target.stats().sip.calls).toMatchObject({ answered: CALLS, ended: { caller: CALLS } });
   });
 
-  test('an unknown meeting: SIPp counts every call as failed, and its ACKs end the refusals', async () => {
+  test('an unknown meeting: SIPp counts every call as failed, and its ACKs complete the rejections', async () => {
     const { target } = await start();
     const { code } = await sipp('-sn', 'uac', '-s', 'nobody', `127.0.0.1:${target.sipPort}`);
     expect(code).toBe(1);

@@ -1,6 +1,5 @@
-// The target's SIP side on real sockets: calls over UDP and TCP with echoed media, its place in the API and the
-// statistics, hostile bytes, and that nothing is left when it stops. Every case of the protocol is in
-// test/unit/target-sip*.test.ts.
+// Tests the embedded target's SIP server on real sockets: calls over UDP and TCP with echoed media, the API and
+// statistics, malformed input, and cleanup on stop. The protocol cases are in test/unit/target-sip*.test.ts.
 
 import { createSocket } from 'node:dgram';
 import { type EventEmitter, once } from 'node:events';
@@ -54,7 +53,7 @@ async function media() {
 const answerOk = (request: string): string => `SIP/2.0 200 OK\r\n${request.split('\r\n').slice(1).join('\r\n')}`;
 
 describe.each(['UDP', 'TCP'] as const)('over %s', (transport) => {
-  test('a call with echoed media, seen in the API and the statistics, until the caller hangs up', async () => {
+  test('a call echoes media and appears in the API and statistics until the caller hangs up', async () => {
     const started = await start();
     const { target, uri, meetingId, api } = started;
     expect(uri).toBe(`sip:${meetingId}@127.0.0.1:${target.sipPort}`);
@@ -63,7 +62,7 @@ describe.each(['UDP', 'TCP'] as const)('over %s', (transport) => {
     const { toTag, mediaPort } = await callIn(caller, uri, 'c1', ear.port);
     expect(await (await api('GET', `/api/meetings/${meetingId}`)).json()).toMatchObject({ participants: 1 });
     for (let sequence = 0; sequence < 20; sequence += 1) ear.socket.send(rtp({ sequence }), mediaPort, '127.0.0.1');
-    await until('all is echoed', () => ear.received.length === 20);
+    await until('all packets are echoed', () => ear.received.length === 20);
     expect(ear.received.map((packet) => packet.readUInt16BE(2))).toEqual(Array.from({ length: 20 }, (_, index) => index));
     caller.request('BYE', { uri, callId: 'c1', toTag, cseq: 2 });
     await caller.status(200, 'BYE', 'c1');
@@ -75,7 +74,7 @@ describe.each(['UDP', 'TCP'] as const)('over %s', (transport) => {
     expect(target.stats().participants.active).toBe(0);
   });
 
-  test('DELETE of the meeting or the participant, and the stop of the target, reach the caller as BYE', async () => {
+  test('sends BYE when the meeting or participant is deleted, and when the target stops', async () => {
     const started = await start();
     const { target, uri, meetingId, api } = started;
     const caller = await client(transport, started);
@@ -98,7 +97,7 @@ describe.each(['UDP', 'TCP'] as const)('over %s', (transport) => {
     expect(target.stats().sip.calls).toMatchObject({ active: 0, ended: { participant: 1, meeting: 1, stopped: 1 } });
   });
 
-  test('settings can be changed while it runs: a bad one is refused, a good one tells', async () => {
+  test('rejects invalid settings and applies valid ones at run time', async () => {
     const started = await start();
     const { uri, api } = started;
     const caller = await client(transport, started);
@@ -112,7 +111,7 @@ describe.each(['UDP', 'TCP'] as const)('over %s', (transport) => {
 });
 
 describe('TCP', () => {
-  test('messages in pieces and many at once; keep-alives are answered', async () => {
+  test('handles fragmented and pipelined messages, and responds to keep-alives', async () => {
     const started = await start();
     const { uri } = started;
     const caller = await client('TCP', started);
@@ -126,20 +125,20 @@ describe('TCP', () => {
     for (const callId of ['o2', 'o3', 'o4']) await caller.status(200, 'OPTIONS', callId);
   });
 
-  test('a stream that cannot be read is answered where it can be, counted and closed; others go on', async () => {
+  test('rejects, counts and closes an unparsable stream without affecting others', async () => {
     const started = await start();
     const { target, uri } = started;
     const bad = await client('TCP', started);
     bad.send('GET / HTTP/1.1\r\nHost: x\r\n\r\n');
-    await until('it is closed', () => bad.isClosed());
+    await until('the connection is closed', () => bad.isClosed());
     const half = await client('TCP', started);
     half.send('INVITE sip:x@127.0.0.1 SIP/2.0\r\nVia: SIP/2.0/TCP');
     half.close();
     const lengthless = await client('TCP', started);
     lengthless.send(requestText('OPTIONS', { uri, callId: 'o1', transport: 'TCP' }).replace(/Content-Length.*\r\n/, ''));
     await lengthless.status(400, 'OPTIONS', 'o1');
-    await until('it is closed', () => lengthless.isClosed());
-    await until('all is counted', () => Object.values(target.stats().sip.malformed).reduce((sum, count) => sum + count, 0) === 3);
+    await until('the connection is closed', () => lengthless.isClosed());
+    await until('all streams are counted', () => Object.values(target.stats().sip.malformed).reduce((sum, count) => sum + count, 0) === 3);
     const good = await client('TCP', started);
     await callIn(good, uri, 'c1', 40_000);
     expect(target.stats().sip.malformed).toMatchObject({ 'cut-off': 1, 'content-length': 1 });
@@ -147,7 +146,7 @@ describe('TCP', () => {
 });
 
 describe('hostile', () => {
-  test('mutated messages, rubbish and stray media: nothing falls over, all is counted, and a call goes through', async () => {
+  test('survives and counts mutated messages, garbage and stray media, and still accepts a call', async () => {
     const started = await start({ sipPin: 'required', sipPinMs: 600_000 });
     const { target, uri } = started;
     const attacker = await client('UDP', started);
@@ -186,7 +185,7 @@ describe('hostile', () => {
     await caller.status(200, 'OPTIONS', 'alive');
   });
 
-  test('what is no request but says who sent it is answered 400', async () => {
+  test('responds with 400 to a malformed request that identifies its sender', async () => {
     const started = await start();
     const caller = await client('UDP', started);
     caller.send(
@@ -218,7 +217,7 @@ describe('ports', () => {
     return isFree(server, () => server.close());
   };
 
-  test('UDP and TCP under one number; after the stop it and the media ports are free, though a caller never answers its BYE', async () => {
+  test('uses one port for UDP and TCP, and frees it and the media ports on stop, even if a caller ignores the BYE', async () => {
     const started = await start({ drainMsMax: 100 });
     const { target, uri } = started;
     const caller = await client('UDP', started);
@@ -230,7 +229,7 @@ describe('ports', () => {
     expect([await isUdpFree(mediaPort), await isUdpFree(mediaPort + 1)]).toEqual([true, true]);
   });
 
-  test('a port in use is an error that says so, and leaves nothing open; sip: off opens none', async () => {
+  test('a port in use is an error and leaves nothing open; sip: off opens no port', async () => {
     const squatter = createServer().listen(0, '127.0.0.1');
     await once(squatter, 'listening');
     cleanups.push(() => squatter.close());

@@ -1,4 +1,5 @@
-// Nothing stays broken: each way in which a fault ends, with real watchdogs, on processes and files of the test's own.
+// Verifies that a fault is always undone, however it ends. Uses real watchdogs on processes and files that the test
+// creates.
 
 import { type ChildProcess, execSync, spawn } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -53,7 +54,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     return openHands({ file, journal, machine, loadTypes: loadFaultTypes });
   }
 
-  // From the sources, each start would cost five times as much.
+  // Bundle the watchdog once. Starting it from source takes five times as long.
   beforeAll(
     () =>
       void buildSync({
@@ -71,7 +72,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     mixer = processOf(child.pid!);
     writeFileSync(at('pid'), String(mixer.pid));
     hands = open();
-    await until('it runs', () => findProcesses({ pidFile: at('pid') }).length > 0);
+    await until('the process runs', () => findProcesses({ pidFile: at('pid') }).length > 0);
   });
   afterEach(async () => {
     await hands.close();
@@ -79,7 +80,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   });
   afterAll(() => rmSync(root, { recursive: true }));
 
-  it('is on disk with its undo before it is made, and ends with its time', async () => {
+  it('is journaled with its undo before it is applied, and ends after its duration', async () => {
     expect(await play(hands, faultOf('command', 'copy', 10)).last).toEqual({ is: 'healed' });
     expect(JSON.parse(textOf(at('copy')))).toMatchObject({ runId: 'first', changes: [{ undo: [{ run: ['true'] }] }] });
     await hands.close();
@@ -87,14 +88,14 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
   });
 
   it.each<[string, () => unknown, string]>([
-    ['the lease lapses', () => hands.renew(monotonicNowMs() + 20), 'lease'],
+    ['the lease expires', () => hands.renew(monotonicNowMs() + 20), 'lease'],
     ['its watchdog is killed', () => signalWatchdog('SIGKILL'), 'watchdog died'],
-    ['the scout ends while its watchdog is stopped', () => signalWatchdog('SIGSTOP') && hands.close(), 'scout ends'],
-    ['a person heals the host', () => healHost(journal.folder), 'SIGTERM'],
+    ['the scout exits while its watchdog is stopped', () => signalWatchdog('SIGSTOP') && hands.close(), 'scout is shutting down'],
+    ['an operator heals the host', () => healHost(journal.folder), 'SIGTERM'],
   ])('is healed when %s', async (_, happen, why) => {
     const { first, last } = play(hands, PAUSE);
     expect(await first).toEqual({ is: 'applied', touched: [`mixer (process ${mixer.pid})`] });
-    await until('it stands still', () => isStopped(mixer));
+    await until('the process is paused', () => isStopped(mixer));
     const watchdog = faults()[0]!.keeper!;
     expect(await healHostLeftovers(journal.folder)).toEqual({ ok: true, value: [] });
     await happen();
@@ -102,7 +103,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     expect([isStopped(mixer), isRunning(watchdog), faults()]).toEqual([false, false, []]);
   });
 
-  it("is healed when the scout's pipe closes, as at kill -9", async () => {
+  it("is healed when the scout's pipe closes, as on kill -9", async () => {
     journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [] });
     const leash = await startWatchdog('quilt_1', journal.folder, monotonicNowMs() + LONG_MS, machine);
     leash.send({ leaseUntilMs: monotonicNowMs() + LONG_MS });
@@ -112,35 +113,35 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     expect([...seen, existsSync(at('made'))]).toEqual([true, false]);
   });
 
-  it('has a watchdog that ends by itself', async () => {
+  it('has a watchdog that exits when its time to live expires', async () => {
     const { words } = await startWatchdog('quilt_1', journal.folder, 0, machine);
     let last: unknown;
     for await (const word of words) last = word;
     expect(last).toMatchObject({ ending: { why: expect.stringContaining('time to live') } });
   });
 
-  it.each(['SIGTERM', 'SIGKILL'] as const)('is not undone while it is being made, at a %s of the watchdog', async (signal) => {
+  it.each(['SIGTERM', 'SIGKILL'] as const)('is not undone while it is still being applied, when the watchdog gets %s', async (signal) => {
     const { last } = play(hands, faultOf('command', 'slow'));
-    await until('it is being made', () => textOf(at('maker')) !== '');
+    await until('the fault is being applied', () => textOf(at('maker')) !== '');
     signalWatchdog(signal);
     expect((await last).is).toBe('refused');
     expect([existsSync(at('seen')), textOf(at('seen'))]).toEqual([true, '']);
   });
 
-  it('is not undone when it has not begun', async () => {
+  it('is not undone if it has not started', async () => {
     const { last } = play(hands, faultOf('restart', 'mixer'), monotonicNowMs() + LONG_MS);
-    await until('it is written down', () => faults().length > 0);
+    await until('the fault is journaled', () => faults().length > 0);
     signalWatchdog('SIGKILL');
     expect([(await last).is, isRunning(mixer)]).toEqual(['refused', true]);
   });
 
-  it('is taken back when it fails halfway, and not begun without its undo', async () => {
-    expect(await play(hands, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: 'sh ended with 3: no luck' });
+  it('is rolled back when it fails halfway, and is not started without a working undo', async () => {
+    expect(await play(hands, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: 'sh exited with code 3: no luck' });
     expect(existsSync(at('half'))).toBe(false);
-    expect(await hands.refusal(faultOf('command', 'misspelt'), SURROUNDINGS)).toContain('there is no program');
+    expect(await hands.refusal(faultOf('command', 'misspelt'), SURROUNDINGS)).toContain(`program ${at('none')} was not found`);
   });
 
-  it('is stuck with commands that work, and stays in the journal until it is gone', async () => {
+  it('reports working recovery commands when stuck, and stays in the journal until it is undone', async () => {
     const stuck = await play(hands, faultOf('command', 'stubborn', 1)).last;
     await hands.close();
     expect(await open().refusal(PAUSE, { ...SURROUNDINGS, runId: 'second' })).toContain('quilt-swarm heal');
@@ -151,39 +152,39 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     expect(readdirSync(journal.folder)).toEqual([]);
   });
 
-  it('has its thing alone, and its run has the host until the scout ends', async () => {
+  it('has exclusive use of its resource, and its run has exclusive use of the host until the scout exits', async () => {
     const second = () => open().refusal(PAUSE, { ...SURROUNDINGS, runId: 'second' });
     const copy = play(hands, faultOf('command', 'copy'));
     await copy.first;
     expect(await play(hands, faultOf('command', 'copy')).last).toEqual({
       is: 'refused',
-      why: expect.stringContaining('has the command copy'),
+      why: expect.stringContaining('is already changing the command copy'),
     });
     const pause = play(hands, PAUSE);
     await pause.first;
     expect(await play(hands, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: expect.stringContaining('allow.atOnce') });
     await Promise.all([copy.heal(), pause.heal()]);
-    expect(await second()).toContain('run first plays faults on this host');
+    expect(await second()).toContain('run first is injecting faults on this host');
     await hands.close();
     expect(await second()).toBeNull();
   });
 
-  it('may follow another on the same thing without a gap', async () => {
+  it('may follow another fault on the same resource without a gap', async () => {
     const atMs = monotonicNowMs();
     const plays = [atMs, atMs + 200].map((each) => play(hands, faultOf('pause', 'mixer', 200), each).last);
     expect(await Promise.all(plays)).toEqual([{ is: 'healed' }, { is: 'healed' }]);
   });
 
-  it('comes in turns, each with the processes of its moment', async () => {
+  it('repeats in cycles, and finds the current processes for each', async () => {
     expect(await play(hands, faultOf('crash-loop', { process: 'mixer', every: '1010ms', down: '10ms' }, 1500)).last).toEqual({
       is: 'healed',
     });
     expect([textOf(at('starts')), findProcesses({ pidFile: at('pid') }).length]).toEqual(['\n\n', 1]);
   });
 
-  it('spares a process that has only the number of the one that was paused', async () => {
+  it('does not signal a process that only reuses the PID of the paused one', async () => {
     child.kill('SIGSTOP');
-    await until('it stands still', () => isStopped(mixer));
+    await until('the process is paused', () => isStopped(mixer));
     const former = { ...mixer, startTicks: '1' };
     const change: Change = {
       what: '',
@@ -198,7 +199,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     expect(isStopped(mixer)).toBe(true);
   });
 
-  it('is cleared after a reboot as far as it outlives one', async () => {
+  it('is undone after a reboot only for changes that survive a reboot', async () => {
     for (const name of ['lasting', 'foreign']) writeFileSync(at(name), '');
     journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [{ ...removal('lasting'), outlivesBoot: true }, removal('foreign')] });
     const { path } = faults()[0]!;
@@ -207,7 +208,7 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     expect([existsSync(at('lasting')), existsSync(at('foreign')), faults()]).toEqual([false, true, []]);
   });
 
-  it('is not taken from a journal that others can write', async () => {
+  it('is not read from a journal that other users can write', async () => {
     journal.write('quilt_1', ENDED, { runId: '', name: '', changes: [] });
     chmodSync(faults()[0]!.path, 0o666);
     expect(await healHost(journal.folder)).toMatchObject({ value: [{ outcome: { is: 'stuck' } }] });

@@ -1,4 +1,5 @@
-// The type `webrtc` against a real Janus, whose admin API says what has reached it, and against janus-whep-server.
+// Tests the `webrtc` endpoint type against a real Janus, whose admin API reports what it received, and against
+// janus-whep-server.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -32,13 +33,13 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   beforeEach(() => expect.poll(async () => (await janus.handles()).length).toBe(0));
   afterAll(() => janus.stop());
 
-  it.skipIf(long.isMissing)(long.title('EchoTest gets every packet that is counted as sent'), async () => {
+  it.skipIf(long.isMissing)(long.title('EchoTest receives every packet that is counted as sent'), async () => {
     const crowd = await startCrowd({ ...at('echotest'), publish: SMALL });
-    await crowd.reaches('some seconds came back', () => crowd.sum('packets_received:audio') >= 150);
+    await crowd.reaches('several seconds of audio are echoed', () => crowd.sum('packets_received:audio') >= 150);
     for (const kind of ['audio', 'video']) {
       const before = crowd.sum(`packets_sent:${kind}`);
       const seen = (await medium(kind))?.stats.in.packets;
-      // One may be on its way, and the first may have come before Janus had its keys.
+      // A packet may be in flight, and the first ones may have arrived before Janus had its keys.
       expect(seen).toBeGreaterThanOrEqual(before - 4);
       expect(seen).toBeLessThanOrEqual(crowd.sum(`packets_sent:${kind}`));
     }
@@ -46,7 +47,7 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     await crowd.leavesWell();
   });
 
-  it.each(['VP8', 'VP9', 'H264', 'AV1'])('EchoTest sends %s back', async (codec) => {
+  it.each(['VP8', 'VP9', 'H264', 'AV1'])('EchoTest echoes %s', async (codec) => {
     const crowd = await startCrowd({ ...at('echotest'), publish: { video: { codec } } });
     await crowd.records('first_key_frame');
     await crowd.leavesWell();
@@ -55,21 +56,21 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   it.each([
     ['echotest', undefined, 'data_rtt'],
     ['videoroom', ROOM, 'data_delivery'],
-  ])('%s carries messages beside media', async (plugin, room, metric) => {
+  ])('%s carries data channel messages alongside media', async (plugin, room, metric) => {
     const crowd = await startCrowd({ ...at(plugin, room), publish: 'audio', data: { rate: 20 } }, 2);
     await crowd.records(metric, 10);
     await crowd.records('first_packet', 2);
     await crowd.leavesWell();
   });
 
-  it.skipIf(long.isMissing)(long.title('VideoRoom gives each viewer the layer that it asks for'), async () => {
+  it.skipIf(long.isMissing)(long.title('VideoRoom sends each viewer the layer that it requests'), async () => {
     const room = at('videoroom', ROOM);
     const camera = await startCrowd({ ...room, publish: { profile: 'camera-720p-simulcast', video: { adaptive: false } } });
     await camera.getsIn();
     await expect.poll(async () => (await medium('video'))?.ssrc).toHaveProperty('ssrc-peer-sim-2');
     const watching = Object.entries({ low: 180, medium: 360, high: 720 }).map(async ([layer, height]) => {
       const viewer = await startCrowd({ ...room, publish: 'viewer', subscribe: { layer } }, 1, layer);
-      await viewer.reaches(`${height} lines come`, () => viewer.values('frame_height').at(-1) === height);
+      await viewer.reaches(`${height}p video arrives`, () => viewer.values('frame_height').at(-1) === height);
       await viewer.leavesWell();
     });
     await Promise.all(watching);
@@ -77,7 +78,7 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   });
 
   it.skipIf(long.isMissing)(
-    long.title('VideoRoom: who come at once all see each other, and a viewer takes another for who leaves'),
+    long.title('VideoRoom: participants that join concurrently all see each other, and a viewer switches feeds when a publisher leaves'),
     async () => {
       const room = at('videoroom', ROOM);
       const viewer = await startCrowd({ ...room, publish: 'viewer', subscribe: 1 }, 1, 'viewer');
@@ -94,13 +95,13 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
   );
 
   it.skipIf(long.isMissing).each(['videoroom', 'audiobridge'])(
-    long.title('%s names who takes the turn, also across restarts of ICE'),
+    long.title('%s reports the active speaker, also across ICE restarts'),
     async (plugin) => {
       const crowd = await startCrowd({ ...at(plugin, ROOM), publish: 'audio', turns: { every: '1s' }, ice: { restartEvery: '1500ms' } }, 2);
       await crowd.records('speaker_switch', 3);
-      await crowd.reaches('paths are found anew', () => crowd.sum('paths') >= 2 * crowd.sum('connections'));
+      await crowd.reaches('ICE has restarted', () => crowd.sum('paths') >= 2 * crowd.sum('connections'));
       const before = crowd.sum('packets_received');
-      await crowd.reaches('sound goes on', () => crowd.sum('packets_received') > before + 50);
+      await crowd.reaches('audio continues', () => crowd.sum('packets_received') > before + 50);
       await crowd.leavesWell();
     },
   );
@@ -119,15 +120,16 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     });
     const crowd = await startCrowd({ ...at('streaming', MOUNTPOINT.id), subscribe: { only: 'audio' }, ice: { restartEvery: '1s' } });
     await crowd.getsIn();
-    await crowd.reaches('a path is found anew', () => crowd.sum('paths') >= 2);
+    await crowd.reaches('ICE has restarted', () => crowd.sum('paths') >= 2);
     await crowd.leavesWell();
   });
 
   it('janus-whep-server lets viewers watch a publisher', async () => {
     const camera = await startCrowd({ ...at('videoroom', ROOM), publish: SMALL }, 1, 'camera');
-    await camera.reaches('it sends', () => camera.sum('packets_sent') > 20);
+    await camera.reaches('the publisher is sending', () => camera.sum('packets_sent') > 20);
     const require = createRequire(createRequire(import.meta.url).resolve('janus-whep-server'));
-    // Its client of Janus loads an addon for Unix sockets, which are not used here, and which nobody builds for this Node.
+    // Its Janus client loads a native addon for Unix sockets, which is not needed here and is not built for this Node
+    // version.
     const hooks = registerHooks({
       resolve: (name, context, next) =>
         name === 'unix-dgram' ? { url: 'data:text/javascript,export let createSocket', shortCircuit: true } : next(name, context),
@@ -141,7 +143,7 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     });
     await whep.start();
     const server: Server = app.listen(0, janus.ownHost);
-    // Its own destroy() leaves the connection open, which then tries again for ever.
+    // Its destroy() leaves the connection open, which then reconnects forever.
     onTestFinished(() => whep.janus.connection.close().then(() => server.close()));
     await once(server, 'listening');
     const feed = (await janus.handles<HandleInfo>())[0]?.plugin_specific.id;
@@ -154,13 +156,13 @@ describe.skipIf(need.isMissing)(need.title('against Janus'), () => {
     await camera.leavesWell();
   });
 
-  it('says which room is not there', async () => {
+  it('reports a room that does not exist', async () => {
     const crowd = await startCrowd(at('videoroom', 99));
     await crowd.ended();
     expect(crowd.failures).toEqual(['janus-426: join: No such room (99)']);
   });
 
-  it("one that trickles lets ours in, and the manual's custom signalling; when it stops, both are thrown out", async () => {
+  it("works with a trickling Janus, also with the manual's custom signaling, and both are dropped when it stops", async () => {
     const other = await startJanus({ isTrickling: true });
     onTestFinished(other.stop);
     const crowds = [

@@ -1,5 +1,5 @@
-// Links on loopback: with each other, with node-datachannel, through coturn, through a box that loses and forges packets,
-// and against descriptions that are wrong.
+// Tests WebRTC links on loopback: with each other, with node-datachannel, through coturn, through a middlebox that
+// drops and forges packets, and with invalid descriptions.
 
 import { createSocket, type RemoteInfo, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -44,7 +44,7 @@ async function listen(take: (bytes: Buffer, from: RemoteInfo) => void, host = '1
   return socket;
 }
 
-/** All packets go through a box, which passes on what `pass` makes of them. */
+/** Routes all packets through a middlebox that forwards whatever `pass` returns. */
 async function throughBox(pass: (bytes: Buffer, isFromOfferer: boolean) => Buffer[]): Promise<Signalling> {
   let [offerer, answerer] = [0, 0];
   const box = await listen((bytes, { port }) => {
@@ -79,14 +79,14 @@ const WRONG = { fingerprints: [{ algorithm: 'SHA-256', value: new Array(32).fill
 
 describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
   it.each<[string, Signalling]>([
-    ['as usual', {}],
-    ['with the other roles of DTLS', { offer: { setup: 'active' } }],
-    ['when both want to control', { offer: { isLite: true } }],
+    ['with default settings', {}],
+    ['with reversed DTLS roles', { offer: { setup: 'active' } }],
+    ['with an ICE role conflict', { offer: { isLite: true } }],
     ['over IPv6', { offerer: { toward: '[::1]' }, answerer: { toward: '::1' } }],
-    ['when media is on another address than signalling', { answerer: { toward: '::1' }, candidates: (line) => [line] }],
-    ['by a name', { candidates: (line) => [`a=${lineOf('localhost', portOf(line))}`] }],
+    ['when media and signaling use different addresses', { answerer: { toward: '::1' }, candidates: (line) => [line] }],
+    ['with a host name candidate', { candidates: (line) => [`a=${lineOf('localhost', portOf(line))}`] }],
     ['with a target that is listed by name', { offerer: { toward: 'localhost', admitTarget: createAdmission(['localhost:*']) } }],
-  ])('connect %s, and one hears the other leave', async (_, how) => {
+  ])('connect %s, and one detects that the other closes', async (_, how) => {
     const ends = await connect(here, there, how);
     await exchange(ends);
     expect(ends[0]).toMatchObject({ reached: ['host'], rejected: [], link: { roundTripMs: expect.any(Number) } });
@@ -95,13 +95,13 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     expect([ends[0].failure, here.clock.waiting(), there.clock.waiting()]).toEqual([null, 0, 0]);
   });
 
-  it('offer the curves that browsers do, the cheapest first', () => {
+  it('offer the same curves as browsers, cheapest first', () => {
     const handshake = (openSsl() as OpenSsl).handshake(true, ['AEAD_AES_128_GCM']);
     expect(Buffer.from(handshake.step(null).records).toString('hex')).toContain('000a00080006001d00170018');
     handshake.free();
   });
 
-  it('go on with a server that says nothing of renegotiation', () => {
+  it('continue with a server that omits the renegotiation extension', () => {
     const handshake = (openSsl() as OpenSsl).handshake(true, ['AEAD_AES_128_GCM']);
     onTestFinished(() => handshake.free());
     handshake.step(null);
@@ -110,7 +110,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     expect(handshake.step(serverHello).outcome).toBeNull();
   });
 
-  it('repeat nothing in the last flight, however late the one before is answered', async () => {
+  it('send no retransmission with the last flight, however late the previous flight is answered', async () => {
     const library = openSsl() as OpenSsl;
     const client = library.handshake(true, ['AEAD_AES_128_GCM']);
     onTestFinished(() => client.free());
@@ -126,7 +126,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     });
     server.take(client.step(null).records);
     const { records } = client.step(Buffer.concat(sent.splice(0)));
-    // OpenSSL's timer goes by the system's clock.
+    // OpenSSL's timer uses the system clock.
     await sleep(300);
     server.take(records);
     const changeCipherSpec = 20;
@@ -134,7 +134,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     expect(client.step(Buffer.concat(sent)).outcome).toMatchObject({ suite: 'AEAD_AES_128_GCM' });
   });
 
-  it('restart ICE from either side while media goes on', async () => {
+  it('restart ICE from either side while media continues', async () => {
     const [one, other] = await connect(here, here);
     const before = other.link.local;
     await restart([one, other]);
@@ -143,7 +143,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     expect(one.candidates.filter((line) => line === null)).toHaveLength(3);
   });
 
-  it('read a TURN server whose messages come in pieces', async () => {
+  it('reassemble fragmented messages from a TURN server', async () => {
     const messages = [Buffer.from('400000050102030405000000', 'hex'), encodeStun(METHOD.data | CLASS.indication, '', [], null)];
     const stream = Buffer.concat(new Array<Buffer[]>(5_000).fill(messages).flat());
     const server = createServer((socket) => socket.end(stream)).listen(0, '127.0.0.1');
@@ -158,7 +158,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     expect([heard.length, Buffer.concat(heard).equals(stream)]).toEqual([10_000, true]);
   });
 
-  it('find an mDNS name', async () => {
+  it('resolve an mDNS name', async () => {
     const record = Buffer.from('c00c000100010000000a00047f000001', 'hex');
     const responder = await listen(
       (query, from) =>
@@ -171,7 +171,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     await exchange(await connect(here, there, { offerer, candidates: (line) => [lineOf('peer.local', portOf(line))] }));
   });
 
-  it('tell the address that a STUN server sees', async () => {
+  it('gather a server-reflexive candidate from a STUN server', async () => {
     const server = await listen((bytes, from) => {
       const mapped = [ATTRIBUTE.mappedAddress, { host: '127.0.0.7', port: 7 }] as const;
       server.send(encodeStun(METHOD.binding | CLASS.success, decodeStun(bytes)?.id ?? '', [mapped], null), from.port, from.address);
@@ -182,7 +182,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
 
   it.each([
     ['own', LINKS_TO_PROVE + 1],
-    // The second pair that shares finds the address taken, and from then on none does.
+    // The second pair that shares a socket finds the address in use, which turns sharing off.
     ['shared', LINKS_TO_PROVE + 3],
   ] as const)('share sockets as far as a server with %s ports allows', async (ports, sockets) => {
     const all: [End, End][] = [];
@@ -192,7 +192,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     await Promise.all(all.map(exchange));
   });
 
-  it('share again after a server has once given away a port that a link still held', () => {
+  it('resume sharing after a server has reassigned a port that a link still held', () => {
     const sharing = new Sharing();
     const isSafeAfter = (port: number): boolean => {
       sharing.note(here.network.address('127.0.0.1', port), {});
@@ -204,7 +204,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     expect(from(1_000, 200).at(-1)).toBe(true);
   });
 
-  it('come to a server with one port from an address each', async () => {
+  it('use a separate local address each for a single-port server', async () => {
     const senders = new Map<string, number>();
     const server = await listen((bytes, { port }) => senders.set(usernameOf(decodeStun(bytes)!), port));
     const told: number[] = [];
@@ -215,16 +215,16 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
       });
       told.push(portOf(end.candidates[0]));
     }
-    await until('all have been heard', () => senders.size === told.length);
+    await until('the server has received checks from all links', () => senders.size === told.length);
     expect([...new Set(senders.values())].sort()).toEqual(told.sort());
   });
 
-  it.each([0, 1, 2, 3])('get over the loss of flight %i of DTLS', async (lost) => {
+  it.each([0, 1, 2, 3])('recover from the loss of DTLS flight %i', async (lost) => {
     let count = 0;
     await exchange(await connect(here, there, await throughBox((bytes) => (bytes[0]! >= 20 && count++ === lost ? [] : [bytes]))));
   });
 
-  it('count forged, replayed and malformed packets, and believe no forged farewell', async () => {
+  it('count forged, replayed and malformed packets, and ignore a forged alert', async () => {
     const alert = Buffer.concat([Buffer.from('15fefd0001000000000001001a', 'hex')], 39);
     const spoil = (bytes: Buffer) => [
       alert,
@@ -236,7 +236,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
     ];
     const [one, other] = await connect(here, there, await throughBox((bytes) => (bytes[0] === 0x80 ? spoil(bytes) : [bytes])));
     one.send(rtpOf(1, 1));
-    await until('all have come', () => other.rejected.length === 4);
+    await until('all packets have arrived', () => other.rejected.length === 4);
     expect(other).toMatchObject({
       reached: ['srflx'],
       rejected: ['auth', 'replayed', 'malformed', 'malformed'],
@@ -249,12 +249,12 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('two links'), () => {
 describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => {
   const hasty = { timeoutMs: 100 };
   it.each<[string, string, Signalling]>([
-    ['dtls-no-fingerprint', 'no a=fingerprint', { answer: { fingerprints: [] } }],
-    ['dtls-fingerprint', 'not the one', { answer: WRONG }],
-    ['dtls-fingerprint', 'not the one', { answer: WRONG, offerer: { channels: [] } }],
+    ['dtls-no-fingerprint', 'no SHA-1 or SHA-2 a=fingerprint', { answer: { fingerprints: [] } }],
+    ['dtls-fingerprint', 'does not match', { answer: WRONG }],
+    ['dtls-fingerprint', 'does not match', { answer: WRONG, offerer: { channels: [] } }],
     ['ice-no-credentials', 'ice-ufrag', { answer: { ufrag: 'x'.repeat(70_000) } }],
-    ['ice-no-answer', 'no answer from 127.0.0.1:', { answer: { password: 'wrong' }, offerer: hasty }],
-    ['ice-no-candidate', 'for UDP', { offerer: hasty, candidates: (line) => [line.replace('udp', 'tcp')] }],
+    ['ice-no-answer', 'no response from 127.0.0.1:', { answer: { password: 'wrong' }, offerer: hasty }],
+    ['ice-no-candidate', 'no usable UDP candidate', { offerer: hasty, candidates: (line) => [line.replace('udp', 'tcp')] }],
     ['ice-no-candidate', 'add "224.0.0.251:5353"', { offerer: hasty, candidates: () => [lineOf('peer.local', 9)] }],
     ['turn-no-server', 'no turn: server', { offerer: { isRelayOnly: true } }],
   ])('with %s: %s', async (cause, words, how) => {
@@ -263,29 +263,29 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => 
     expect(end.isSecured).toBe(false);
   });
 
-  it('without a packet to a peer or server that is no target, and says what to add', async () => {
+  it('without sending to a peer or server that is not a target, and suggests what to add', async () => {
     const { port } = (await listen(() => {})).address();
     const iceServers = [{ url: `stun:127.0.0.1:${port}` }];
     const [end] = await signal(here, there, { offerer: { iceServers, timeoutMs: 600_000, admitTarget: createAdmission([]) } });
-    await until('a check of the peer has come', () => here.network.counters().packetsReceived > 0);
+    await until('a check from the peer has arrived', () => here.network.counters().packetsReceived > 0);
     await here.skip(2_000);
     expect(end.failure).toMatchObject({ side: 'generator', cause: 'ice-not-admitted' });
     expect(end.failure?.detail).toMatch(new RegExp(`add "127.0.0.1:\\*" to .targets.*add "127.0.0.1:${port}"`));
     expect(here.network.counters().packetsSent).toBe(0);
   });
 
-  it('after few checks, of 10,000 candidates', async () => {
+  it('after a limited number of checks, given 10,000 candidates', async () => {
     const heard = new Set<number>();
     const sockets = await Promise.all(Array.from({ length: 40 }, (_, index) => listen(() => heard.add(index))));
     const lines = sockets.map((socket) => lineOf('127.0.0.1', socket.address().port));
     const [end] = await signal(here, there, { candidates: () => new Array<string[]>(250).fill(lines).flat() });
-    await until('each has had its turns', () => here.skip(20).then(() => here.network.counters().packetsSent > 45));
+    await until('each candidate has been checked', () => here.skip(20).then(() => here.network.counters().packetsSent > 45));
     await here.skip(20_000);
     expect(end.failure).toMatchObject({ cause: 'ice-no-answer', detail: expect.stringContaining('only its first 100') });
     expect(heard.size).toBe(24);
   });
 
-  it('on both sides when DTLS gets through one way only', async () => {
+  it('on both sides when DTLS passes in one direction only', async () => {
     let hasAnswered = false;
     const box = await throughBox((bytes, isFromOfferer) => {
       if (!isFromOfferer || bytes[0]! < 20) return [bytes];
@@ -298,17 +298,17 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('a link fails'), () => 
     expect(ends.map(({ failure }) => failure?.cause)).toEqual(['dtls-timeout', 'dtls-no-answer']);
   });
 
-  it("by the generator's fault when its table of addresses is full", async () => {
+  it('with a generator error when the address table is full', async () => {
     Object.assign(here.network, { openPackets: () => Promise.reject(new RangeError('the address table is full')) });
     expect(await here.open().catch(networkCause)).toEqual({ side: 'generator', cause: 'sockets-exhausted' });
   });
 
-  it('without a common profile', async () => {
+  it('without a common SRTP profile', async () => {
     [here, there] = [withSuite('AEAD_AES_128_GCM'), withSuite('AES_CM_128_HMAC_SHA1_80')];
     for (const end of await signal(here, there)) expect(await end.failed()).toMatchObject({ cause: 'dtls-no-srtp' });
   });
 
-  it('when the server stops in the middle', async () => {
+  it('when the server stops mid-session', async () => {
     let isStopped = false;
     const ends = await connect(here, there, await throughBox((bytes) => (isStopped ? [] : [bytes])));
     await exchange(ends);
@@ -324,12 +324,12 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('node-datachannel'), ()
     ['AEAD_AES_128_GCM', 'active'],
     ['AES_CM_128_HMAC_SHA1_80', 'actpass'],
     ['AES_CM_128_HMAC_SHA1_80', 'active'],
-  ] as const)('stands in for OpenSSL, and agrees with it on %s when offered %s', async (suite, setup) => {
+  ] as const)('replaces OpenSSL, and negotiates %s with it when offered %s', async (suite, setup) => {
     [here, there] = [withSuite(suite), new LinkLab({ library: 'none here', kind: 'dgram' })];
-    expect([here.links.fallback, there.links.fallback]).toEqual([null, expect.stringMatching(/^none here; .* processor time$/)]);
+    expect([here.links.fallback, there.links.fallback]).toEqual([null, expect.stringMatching(/^none here; .* as much CPU$/)]);
     const ends = await connect(here, there, { offer: { setup }, candidates: (line) => [line] });
     await exchange(ends);
-    // Over the wrap, and one from before it comes late.
+    // The sequence number wraps, and one packet from before the wrap arrives late.
     const packets = [30_000, 60_000, 65_540, 65_000].map((sequence) => rtpOf(0xffff_fff0, sequence));
     for (const end of ends) for (const packet of packets) end.send(packet);
     for (const end of ends) await expect.poll(() => end.rtp.slice(1)).toEqual(packets);
@@ -337,7 +337,7 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('node-datachannel'), ()
     expect(await ends[1].failed()).toMatchObject({ cause: 'dtls-closed' });
   });
 
-  it('carries channels beside media, through a restart', async () => {
+  it('carries data channels alongside media across a restart', async () => {
     const ends = await connect(here, there, { offerer: { channels: ['chat'] }, answerer: { channels: [] } });
     for (const end of ends) await expect.poll(() => end.channels.map(({ label }) => label)).toEqual(['chat']);
     const [ours, theirs] = [ends[0].channels[0]!, ends[1].channels[0]!];
@@ -351,14 +351,14 @@ describe.skipIf(openSslNeed.isMissing)(openSslNeed.title('node-datachannel'), ()
     expect(ours.send('too late')).toBe(false);
   });
 
-  it('connects with its own ICE, on one port for all', async () => {
+  it('connects with its own ICE agent, multiplexed on one port', async () => {
     const joinOne = async (): Promise<void> => {
       const server = new PeerConnection('server', { iceServers: [], bindAddress: '127.0.0.1', enableIceUdpMux: true });
       server.onStateChange(() => server);
       const channel = server.createDataChannel('news');
       channel.onClosed(() => channel);
       onTestFinished(() => server.close());
-      await until('it has its candidate', () => server.gatheringState() === 'complete');
+      await until('gathering is complete', () => server.gatheringState() === 'complete');
       const sdp = server.localDescription()?.sdp ?? '';
       const said = (name: string): string => new RegExp(`a=${name}(.*)`).exec(sdp)?.[1] ?? '';
       const fingerprints = [{ algorithm: 'sha-256', value: said('fingerprint:sha-256 ') }];
@@ -400,35 +400,38 @@ describe.skipIf(coturnNeed.isMissing)(coturnNeed.title('coturn'), () => {
     admitTarget: createAdmission(['localhost:*', '127.0.0.*:*']),
   });
 
-  it.each(['turn:127.0.0.1:PORT', 'turn:127.0.0.1:PORT?transport=tcp', 'turns:localhost:PORT'])('relays by %s', async (url) => {
+  it.each(['turn:127.0.0.1:PORT', 'turn:127.0.0.1:PORT?transport=tcp', 'turns:localhost:PORT'])('relays through %s', async (url) => {
     const givenBack = (): number => coturn.output().split('lifetime=0').length;
     const before = givenBack();
     const ends = await connect(here, there, { offerer: by(url) });
     expect(ends[0]).toMatchObject({ reached: ['relay'], candidates: [expect.stringContaining('typ relay'), null] });
     await restart(ends);
     for (let sequence = 0; sequence < 16; sequence++) ends[1].send(rtpOf(0, sequence, 1_350 + sequence));
-    await until('a burst has come', () => ends[0].rtp.length === 18);
+    await until('the burst has arrived', () => ends[0].rtp.length === 18);
     ends[0].link.close();
-    await until('the allocation is given back', () => givenBack() > before);
+    await until('the allocation is released', () => givenBack() > before);
   });
 
-  it('is passed by where there is a direct path', async () => {
+  it('is bypassed when there is a direct path', async () => {
     const iceServers = [...by('turn:127.0.0.1:PORT').iceServers, ...by('stun:127.0.0.1:PORT').iceServers];
     const [end] = await connect(here, there, { offerer: { iceServers }, candidates: (line) => [line] });
     expect(end).toMatchObject({ reached: ['host'], candidates: [expect.stringContaining('host'), expect.stringContaining('relay'), null] });
   });
 
-  it('refuses a wrong credential, and is refused under a wrong name', async () => {
+  it('rejects a wrong credential, and is rejected under the wrong host name', async () => {
     const { failure } = await here.open(by('turn:127.0.0.1:PORT', { username: 'ann', credential: 'wrong' }));
     expect(failure).toMatchObject({ cause: 'turn-refused', detail: expect.stringMatching(/401 .*credential/) });
     expect((await here.open(by('turns:127.0.0.1:PORT'))).failure).toMatchObject({ cause: 'turn-tls' });
   });
 
-  it('refuses a peer', async () => {
+  it('rejects a denied peer', async () => {
     const { port } = (await listen(() => {}, '127.0.0.9')).address();
     const [end] = await signal(here, there, { offerer: by('turn:127.0.0.1:PORT'), candidates: () => [lineOf('127.0.0.9', port)] });
-    await until('it has said so', () => coturn.output().includes('error 403'));
-    await until('the time is up', () => here.skip(2_000).then(() => end.failure !== null));
-    expect(end.failure).toMatchObject({ cause: 'turn-peer-refused', detail: expect.stringContaining(`127.0.0.9:${port} and said 403`) });
+    await until('coturn has logged the error', () => coturn.output().includes('error 403'));
+    await until('the link times out', () => here.skip(2_000).then(() => end.failure !== null));
+    expect(end.failure).toMatchObject({
+      cause: 'turn-peer-refused',
+      detail: expect.stringContaining(`127.0.0.9:${port} was rejected with 403`),
+    });
   });
 });

@@ -1,5 +1,6 @@
-// The signallings of the type `webrtc` against servers written here, with real peer connections on loopback: what they
-// say, and what becomes of a participant whose server misbehaves. Janus itself is in test/long.
+// Tests the signaling protocols of the `webrtc` endpoint type against mock servers, with real peer connections on
+// loopback: the messages they send, and what happens to a participant whose server misbehaves. Tests against a real
+// Janus are in webrtc-janus.test.ts.
 
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders } from 'node:http';
@@ -80,7 +81,7 @@ describe('WHIP and WHEP', () => {
     expect(new Set(edge.asked.map(({ headers }) => headers.authorization))).toEqual(new Set(['Bearer t']));
   });
 
-  it('answer the offer of a server', async () => {
+  it("answer a server's offer", async () => {
     const peer = serverPeers().open();
     const { url } = await serve(async ({ line, body }) => {
       if (line === 'PATCH /session') peer.takeAnswer(body);
@@ -91,7 +92,7 @@ describe('WHIP and WHEP', () => {
     await crowd.leavesWell();
   });
 
-  it('ask for a relay, and go to the one that is a target', async () => {
+  it('request relays, and use the one that is a target', async () => {
     const link = ['127.0.0.2', '127.0.0.1'].map((host) => `<turn:${host}:1?transport=tcp>; rel="ice-server"; username=u; credential=p`);
     const server = await serve(() => [204, { link }]);
     const crowd = await startCrowd({ whep: { url: server.url }, ice: { relayOnly: true } });
@@ -105,7 +106,7 @@ describe('WHIP and WHEP', () => {
     ['no-location', [201, {}, 'v=0']],
     ['redirect-limit', [307, { location: '/' }]],
     ['redirect-refused', [307, { location: 'http://127.0.0.2:1/' }]],
-  ])('say %s', async (cause, reply) => {
+  ])('report %s', async (cause, reply) => {
     const crowd = await startCrowd({ whep: { url: (await serve(() => reply)).url } });
     await crowd.ended();
     expect([crowd.causes(), crowd.broken, crowd.values('join_failed')]).toEqual([[cause], [], [1]]);
@@ -115,15 +116,15 @@ describe('WHIP and WHEP', () => {
     [204, 'restart-refused', 0],
     [503, 'restart-refused', 0],
     [404, 'status-404', 1],
-  ])('a restart that is answered %i is %s, and throws out %i', async (status, cause, dropped) => {
+  ])('a restart that gets status %i fails with %s and drops %i', async (status, cause, dropped) => {
     const peer = serverPeers().open();
     const { url } = await serve(async ({ line, body }) =>
       line === 'POST /' ? [201, SESSION, await peer.answer(body)] : [line === 'PATCH /session' ? status : 200],
     );
     const crowd = await startCrowd({ whep: { url }, subscribe: { only: 'audio' }, ice: { restartEvery: '100ms' } });
-    await until('it is told', () => crowd.failures.length > 0);
+    await until('the failure is reported', () => crowd.failures.length > 0);
     const packets = crowd.sum('packets_received');
-    if (dropped === 0) await until('media goes on', () => crowd.sum('packets_received') > packets + 10);
+    if (dropped === 0) await until('media continues', () => crowd.sum('packets_received') > packets + 10);
     await crowd.leave();
     expect([crowd.causes(), crowd.values('dropped')]).toEqual([[cause], [dropped]]);
   });
@@ -131,7 +132,7 @@ describe('WHIP and WHEP', () => {
   it.each([
     ['v=0\r\n', 'sdp-garbage'],
     ['', 'garbage'],
-  ])('give back a session whose description is %j', async (body, cause) => {
+  ])('delete a session whose description is %j', async (body, cause) => {
     const server = await serve(() => [201, SESSION, body]);
     const crowd = await startCrowd({ whep: { url: server.url } });
     await crowd.ended();
@@ -140,7 +141,7 @@ describe('WHIP and WHEP', () => {
 });
 
 describe('a participant', () => {
-  it('who watches is not in without media, however soon it leaves', async () => {
+  it('that only watches has not joined without media, however soon it leaves', async () => {
     const peer = serverPeers().open(SILENT);
     const { url } = await serve(async ({ body }) => (body === '' ? [200] : [201, SESSION, await peer.answer(body)]));
     const crowd = await startCrowd({ whep: { url } });
@@ -149,7 +150,7 @@ describe('a participant', () => {
     expect([crowd.joined(), crowd.failures]).toEqual([0, [expect.stringMatching(/^not-joined: no media for/)]]);
   });
 
-  it('was in to the end, though its goodbye is answered late and badly; its media does not wait for that', async () => {
+  it('counts as joined when its teardown gets a late error response, and closes its media without waiting', async () => {
     const hungUp = Promise.withResolvers<Reply>();
     const peer = serverPeers().open({ onFailed: () => hungUp.resolve([500]) });
     const { url } = await serve(async ({ body }) => (body === '' ? hungUp.promise : [201, SESSION, await peer.answer(body)]));
@@ -159,7 +160,7 @@ describe('a participant', () => {
     expect([crowd.joined(), crowd.causes(), crowd.values('dropped')]).toEqual([1, ['status-500'], [0]]);
   });
 
-  it('comes back after a drop, and is thrown out when its goodbye finds no server', async () => {
+  it('reconnects after a drop, and counts as dropped when the server is gone at teardown', async () => {
     const peers = serverPeers();
     const [first, second] = [peers.open(), peers.open()];
     const unused = [first, second];
@@ -167,7 +168,7 @@ describe('a participant', () => {
     const crowd = await startCrowd({ whep: { url: server.url }, reconnect: { attempts: 1, wait: '10ms' } });
     await crowd.getsIn();
     first.close();
-    await until('it is in again', () => crowd.values('join_failed').length === 2);
+    await until('it has rejoined', () => crowd.values('join_failed').length === 2);
     expect([crowd.joined(), crowd.causes(), crowd.values('join_failed')]).toEqual([1, ['dtls-closed'], [0, 0]]);
     server.stop();
     await crowd.leave();
@@ -176,7 +177,7 @@ describe('a participant', () => {
 });
 
 describe('custom', () => {
-  it("answers every offer on a second connection, as the manual's example says", async () => {
+  it("answers every offer on a second connection, as in the manual's example", async () => {
     const peers = serverPeers();
     const [taking, giving] = [peers.open(SILENT), peers.open()];
     const heard: string[] = [];
@@ -200,7 +201,7 @@ describe('custom', () => {
     expect(server.asked[0]?.headers['content-type']).toBe('application/sdp');
   });
 
-  it('finds a message that came before its step, keeps text as text, and quotes a refusal', async () => {
+  it('matches a message that arrived before its step, keeps text as text, and quotes a rejection', async () => {
     const { socketUrl } = await serve(
       () => [404],
       (socket) => {
@@ -216,7 +217,7 @@ describe('custom', () => {
     ];
     const crowd = await startCrowd({ custom: { socket: { url: socketUrl }, steps, failWhen: { contains: 'full' } } });
     await crowd.ended();
-    expect([crowd.failures, crowd.values('req_failed:join')]).toEqual([['refused: the server said full for a"b'], [1]]);
+    expect([crowd.failures, crowd.values('req_failed:join')]).toEqual([['refused: the server sent full for a"b'], [1]]);
   });
 });
 
@@ -225,7 +226,7 @@ it.each([
   ['garbage', '{"janus":"success","transaction":"1"}'],
   ['garbage', '{"janus":"event","plugindata":{"data":{"publishers":[null]}}}'],
   ['hung-up', '{"janus":"timeout"}'],
-])('janus says %s of %s', async (cause, message) => {
+])('janus reports %s for %s', async (cause, message) => {
   const { socketUrl } = await serve(
     () => [404],
     (socket) => socket.on('message', () => socket.send(message)),
@@ -235,7 +236,7 @@ it.each([
   expect([crowd.causes(), crowd.broken]).toEqual([[cause], []]);
 });
 
-it('livekit: with the right secret participants meet, until the server sends them away', async () => {
+it('livekit: participants with the right secret meet until the server disconnects them', async () => {
   const room = new LivekitRoom('127.0.0.1');
   await room.listen();
   onTestFinished(() => room.close());
@@ -249,7 +250,7 @@ it('livekit: with the right secret participants meet, until the server sends the
   const viewer = await startCrowd({ livekit, publish: 'viewer', subscribe: { layer: 'medium' }, data: { rate: 0 } }, 1, 'viewer');
   await viewer.records('data_delivery');
   await viewer.records('first_key_frame');
-  // What is muted has ended, and begins anew: the time between is no freeze.
+  // A muted track has ended and starts again when unmuted, so the gap is not a freeze.
   const { info } = room.guests.get('camera-0') ?? expect.fail('no camera');
   for (const isMuted of [true, false]) {
     for (const track of info.tracks) track.muted = isMuted;
@@ -262,5 +263,5 @@ it('livekit: with the right secret participants meet, until the server sends the
   expect(requests?.at(-1)?.case).toBe('leave');
   room.guests.get('camera-0')?.say({ case: 'leave', value: { reason: DisconnectReason.ROOM_DELETED } });
   await camera.ended();
-  expect([camera.joined(), camera.failures]).toEqual([0, ['hung-up: LiveKit sent the participant away: ROOM_DELETED']]);
+  expect([camera.joined(), camera.failures]).toEqual([0, ['hung-up: LiveKit disconnected the participant: ROOM_DELETED']]);
 });

@@ -1,6 +1,6 @@
-// Random worlds for the properties of the core: plans and rosters for assign.ts, swarms' logs with every kind of entry
-// for log.ts, facts.ts and sync.ts. Everything is derived from what fast-check draws, so a failing seed replays; sizes
-// are small enough that thousands of cases stay cheap.
+// fast-check arbitraries for the property tests of the core: plans and rosters for assign.ts, and swarm logs with every
+// kind of entry for log.ts, facts.ts and sync.ts. All values derive from fast-check's random choices, so a failing seed
+// can be replayed. Sizes are small enough that thousands of cases stay cheap.
 
 import fc from 'fast-check';
 import type { Entry, EntryBodies, EntryKind, NodeId, NodeRole, RosterMember } from '../../node/core/messages.ts';
@@ -114,10 +114,7 @@ const word: fc.Arbitrary<Word> = fc.oneof(
   }),
 );
 
-/**
- * Logs of up to four authors as they could really have come about: authors take turns, each seeing everything, nothing
- * or something of the others' clocks.
- */
+/** Plausible logs of up to four authors. The authors take turns, and each has seen all, some or none of the others' Lamport clocks. */
 export const chains: fc.Arbitrary<Entry[][]> = fc
   .array(fc.record({ author: fc.nat(AUTHORS.length - 1), skip: fc.nat(2), word }), { minLength: 1, maxLength: 30 })
   .map((turns) => {
@@ -139,7 +136,7 @@ export const chains: fc.Arbitrary<Entry[][]> = fc
     return logs.filter((log) => log.length > 0);
   });
 
-/** The entries of all chains, interleaved as the draws say, each author's own in order. */
+/** Interleaves the entries of all chains as `draws` specifies, and preserves each author's order. */
 export function interleave(logs: readonly (readonly Entry[])[], draws: readonly number[]): Entry[] {
   const rest = logs.map((log) => [...log]);
   const result: Entry[] = [];

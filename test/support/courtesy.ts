@@ -1,10 +1,11 @@
-// Tests run side by side on few cores. Swarms keep promises about time, so what only computes (browsers, packages,
-// archives) lets them go first: it takes no longer, and nobody counts as lost because a page was measured.
+// Lowers the priority of CPU-bound tests (browsers, packages, archives). Tests run in parallel on few cores, and swarm
+// tests are timing-sensitive, so they must be scheduled first. This does not lengthen the suite, and it keeps nodes
+// from being declared lost while, for example, a page is measured.
 
 import { setPriority } from 'node:os';
 import { vi } from 'vitest';
 
-/** What goes last may take long, whatever it does. */
+/** A low-priority test can take long, however little it does. */
 const TEST_MS_MAX = 240_000;
 
 /**

@@ -31,7 +31,7 @@ function merge(windows: readonly NodeWindow[]): NodeWindow[][] {
   return [windows.map(({ node, frame }, index) => ({ node, frame: { ...frame, payload: index === 0 ? carried : new Uint8Array(0) } }))];
 }
 
-/** Much faster than Ed25519, and as good where no test signs with another member's name. */
+/** Much faster than Ed25519, and equivalent as long as no test signs as another member. */
 function keysOf(self: NodeId): NodeKeys {
   const signatureOf = (node: NodeId, bytes: Uint8Array): Buffer => hash('sha512', Buffer.concat([Buffer.from(node), bytes]), 'buffer');
   return {
@@ -56,7 +56,7 @@ export interface Member {
   prove: Prover;
   replica: ReplicaState;
   timerAtMs: number;
-  /** How often the samples of each window were counted here. */
+  /** How many times this member counted the samples of each window. */
   samples: Map<string, number>;
 }
 
@@ -67,7 +67,7 @@ export class DeliveryWorld {
   readonly refused = new Map<string, number>();
   readonly link = { loss: 0, delayMs: 20, bytesPerMs: 100_000 };
   readonly totals = { retransmitted: 0, syncs: 0, batchBytes: 0 };
-  /** Pairs `from>to` between which nothing passes. */
+  /** Partitioned pairs, as `from>to`. */
   readonly cut = new Set<string>();
   readonly offenses: (Offense & { readonly at: NodeId })[] = [];
   windowBytes = 0;
@@ -159,7 +159,7 @@ export class DeliveryWorld {
     this.refused.set(reason, (this.refused.get(reason) ?? 0) + 1);
   }
 
-  /** Runs `run` in the member's present process, after everything that waited for a stall to end. */
+  /** Calls `run` in the member's current process, after any callbacks that a stall has delayed. */
   #after(member: Member, delayMs: number, run: () => void): void {
     const { incarnation } = member;
     this.agenda.after(delayMs, () => {
@@ -197,7 +197,7 @@ export class DeliveryWorld {
     const effects = stepReplica(member.replica, event, this.agenda.nowMs);
     if (effects.write.length > 0) {
       this.totals.syncs += 1;
-      // A crash before the sync may leave any beginning of the write.
+      // A crash before the sync may leave any prefix of the write on disk.
       const early = this.chance.whole(0, effects.write.length);
       member.log.push(...effects.write.slice(0, early));
       this.#after(member, 5, () => {

@@ -1,6 +1,6 @@
-// A strict reader of Prometheus' text format 0.0.4 and OpenMetrics, by its own reading of the specifications: what
-// promtool would complain about (order, types, names, escapes, repeated series, buckets that fall, counts that
-// disagree) is a complaint here.
+// A strict parser for the Prometheus text format 0.0.4 and OpenMetrics, written independently from the specifications.
+// It reports the errors that promtool would: order, types, names, escapes, duplicate series, decreasing buckets and
+// inconsistent counts.
 
 export interface ReadSample {
   readonly name: string;
@@ -23,11 +23,11 @@ function readLabels(text: string, complain: (what: string) => void): Record<stri
   for (let rest = text; rest !== ''; ) {
     const match = LABEL.exec(rest);
     if (match === null) {
-      complain(`labels not readable at ${rest}`);
+      complain(`invalid labels at ${rest}`);
       return labels;
     }
     const [whole, name = '', value = ''] = match;
-    if (Object.hasOwn(labels, name)) complain(`label ${name} twice`);
+    if (Object.hasOwn(labels, name)) complain(`duplicate label ${name}`);
     labels[name] = value.replaceAll(/\\(.)/g, (_all, character) => (character === 'n' ? '\n' : character));
     rest = rest.slice(whole.length);
   }
@@ -37,7 +37,7 @@ function readLabels(text: string, complain: (what: string) => void): Record<stri
 const numberOf = (text: string): number =>
   text === '+Inf' ? Number.POSITIVE_INFINITY : text === '-Inf' ? Number.NEGATIVE_INFINITY : Number(text);
 
-/** The family that a sample name belongs to by its suffix. */
+/** Whether a sample name belongs to the family, based on its suffix. */
 function belongs(name: string, family: string, type: string, isOpen: boolean): boolean {
   if (type === 'histogram') return [`${family}_bucket`, `${family}_sum`, `${family}_count`].includes(name);
   if (type === 'counter' && isOpen) return name === `${family}_total`;

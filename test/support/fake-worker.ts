@@ -1,5 +1,5 @@
-// A worker host on the test's fake timers with one endpoint type made for the test: time passes only when the test lets
-// it, so when lives start and stop is compared exactly. Call within vi.useFakeTimers().
+// A worker host on fake timers, with one endpoint type defined by the test. Time advances only when the test advances
+// it, so session start and stop times can be compared exactly. Call it with vi.useFakeTimers() active.
 
 import { vi } from 'vitest';
 import { z } from 'zod';
@@ -21,7 +21,7 @@ export interface Lived {
   readonly values: Readonly<Record<string, string>>;
 }
 
-/** What the test's endpoint does; default: joins at once and leaves at once when asked. */
+/** The behavior of the test endpoint. By default it joins immediately and leaves as soon as it is aborted. */
 export type Behave = (context: EndpointContext, lived: Lived) => Promise<void>;
 
 export const leaveWhenAsked: Behave = (context) => {
@@ -34,10 +34,10 @@ export interface FakeWorker {
   readonly lives: Lived[];
   readonly shards: readonly Shard[];
   readonly send: (message: ToWorker) => void;
-  /** Loads a shard with T0 = the moment of the test's start. */
+  /** Loads a shard with T0 at the start of the test. */
   readonly load: (shard: Shard, options?: { fromMs?: number; restartRatePerS?: number }) => void;
   readonly nowMs: () => number;
-  /** Lets time pass, timers and promises included. */
+  /** Advances time, and runs timers and promises. */
   readonly pass: (ms: number) => Promise<void>;
   readonly activeCount: () => number;
   readonly of: <T extends FromWorker['type']>(type: T) => Extract<FromWorker, { type: T }>[];

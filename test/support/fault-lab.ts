@@ -1,4 +1,4 @@
-// A scout's hands without a swarm: real watchdogs and a real journal in a folder of the test's own.
+// Runs a scout's fault executor without a swarm, with real watchdogs and a real journal in a temporary folder.
 
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import type { Hands } from '../../node/goblin/hands.ts';
@@ -6,7 +6,7 @@ import type { Outcome, Surroundings } from '../../node/goblin/types.ts';
 import type { Fault } from '../../node/plan/fault-types.ts';
 import { parseScoutFile, type ScoutFile } from '../../node/scout/allow-file.ts';
 
-/** No test waits for its end. */
+/** A duration that no test waits for. */
 export const LONG_MS = 240_000;
 
 export const SURROUNDINGS: Surroundings = {

@@ -1,11 +1,11 @@
-// What one project of the made-up OpenStack has in its region, and how it changes as the hand-moved clock goes on:
-// servers that are being built, and only then turn out to have no host; that go slowly, with their port last; groups
-// that are held by ports; floating addresses that lose their port and stay; quotas. Strict where real Nova is: unknown
-// keys of a body, user data of more than 65535 characters, metadata of more than 255. Names are unique nowhere.
+// State of one project of the fake OpenStack, driven by a manual clock. It models servers that fail for lack of a host
+// only after building, slow deletion with the port removed last, security groups held by ports, floating IPs that
+// outlive their port, and quotas. Like the real Nova, it rejects unknown body keys, user data over 65535 characters and
+// metadata over 255 characters, and does not require unique names.
 
 export type Json = Readonly<Record<string, unknown>>;
 
-/** An error in the wording of the service that gives it. */
+/** An error in the response format of the service that returns it. */
 export class StackError extends Error {
   readonly status: number;
   readonly body: Json | string;
@@ -32,7 +32,7 @@ export interface FakeServer {
   readonly groups: readonly string[];
   readonly zone: string;
   readonly madeMs: number;
-  /** Why it cannot be placed; empty = it can. */
+  /** Why the server cannot be scheduled, or empty if it can. */
   readonly fault: string;
   readonly address: string;
   looks: number;
@@ -92,22 +92,22 @@ export class FakeProject {
   readonly groups = new Map<string, FakeGroup>();
   readonly floating = new Map<string, FakeFloating>();
   readonly credentials = new Map<string, FakeCredential>();
-  /** Ids of rules outlive their credential. */
+  /** Access rule IDs outlive their credential. */
   readonly accessRules = new Set<string>();
   networks: Json[] = [
     { id: NETWORK_ID, name: 'inner', status: 'ACTIVE', subnets: ['s1'], project_id: PROJECT_ID, 'router:external': false },
     { id: EXTERNAL_ID, name: 'outside', status: 'ACTIVE', subnets: ['s2'], project_id: 'admin', 'router:external': true },
   ];
-  /** Lists leave out a new server this often. */
+  /** Number of listings that omit a new server. */
   lateLooks = 0;
   /** Servers whose deletion fails. */
   readonly stuck = new Set<string>();
   readonly quota = { instances: 20, cores: 60, ram: 200_000, floatingip: 50 };
-  /** By zone: how many more the hosts of each have room for. */
+  /** Remaining server capacity by zone. */
   readonly room = new Map<string, number>();
   /**
-   * Calls for servers that are on their way at this moment, the most of them since there were none, and how many of
-   * those have been made.
+   * Concurrent create-server calls: the current number, the peak since the count was last zero, and how many of them
+   * have been processed.
    */
   readonly burst = { now: 0, most: 0, made: 0 };
   #made = 0;
@@ -123,10 +123,10 @@ export class FakeProject {
     return `00000000-0000-4000-8000-${String(this.#made).padStart(12, '0')}`;
   }
 
-  /** Those that Nova still shows. */
+  /** Returns the servers that Nova still lists. */
   present(): FakeServer[] {
     for (const [id, { endedMs, fault }] of this.servers) {
-      // What has no host is deleted by the API itself, at once.
+      // The API deletes a server without a host immediately.
       if (endedMs === null || this.stuck.has(id) || this.nowMs < endedMs + (fault === '' ? GOING_MS : 0)) continue;
       this.servers.delete(id);
       for (const address of this.floating.values()) if (address.portId === portOf(id)) address.portId = null;
@@ -159,7 +159,7 @@ export class FakeProject {
     const used = this.usage();
     if (used.instances + 1 > this.quota.instances || used.cores + flavor.vcpus > this.quota.cores)
       throw novaError(403, 'forbidden', `Quota exceeded for cores, instances: Requested 1, but already used ${used.instances}`);
-    // Nova's conductor counts again, and then fails all that came together.
+    // Nova's conductor rechecks the quota and then fails all concurrent requests.
     const isOver = used.instances - this.burst.made + this.burst.most > this.quota.instances;
     this.burst.made += 1;
     const room = this.room.get(zone) ?? Number.POSITIVE_INFINITY;
@@ -183,7 +183,7 @@ export class FakeProject {
     return made;
   }
 
-  /** Who may use a flavor without a disk of its own must bring a volume. */
+  /** A flavor without a disk requires a volume. */
   checkDisk(diskGb: number, imageRef: unknown, volumes: unknown): void {
     if (diskGb === 0 && volumes === undefined)
       throw novaError(403, 'forbidden', 'Only volume-backed servers are allowed for flavors with zero disk.');
@@ -253,7 +253,7 @@ export class FakeProject {
     this.groups.delete(id);
   }
 
-  /** A server has its port when it is built. */
+  /** A server has a port once it is built. */
   portsOf(serverId: string): Json[] {
     const server = this.present().find(({ id }) => id === serverId);
     return server === undefined || this.stateOf(server).status !== 'ACTIVE' ? [] : [{ id: portOf(serverId), device_id: serverId }];
@@ -311,7 +311,7 @@ export class FakeProject {
     this.accessRules.delete(id);
   }
 
-  /** What somebody would still pay for, or could still use. */
+  /** Returns the resources that would still be billed or usable. */
   leftovers(): string[] {
     const groups = [...this.groups.values()].filter(({ name }) => name !== 'default').map(({ name }) => name);
     return [

@@ -1,6 +1,6 @@
-// A lab over the OpenStack of the environment, for the suite of test/compliance and the stories of its own: `npm run
-// test:openstack` starts a real one on loopback and sets the variables. What is there is looked up with calls of its
-// own, never by the cloud's word.
+// Test harness for the real OpenStack that the environment variables point to, used by the suites in test/compliance.
+// `npm run test:openstack` starts one on loopback and sets the variables. The harness inspects resources with its own
+// API calls, independently of the provider code.
 
 import { createHmac } from 'node:crypto';
 import { createServer } from 'node:http';
@@ -16,7 +16,7 @@ const BOUND_MS = 100_000;
 type Rows = ReadonlyArray<Readonly<Record<string, unknown>> & { readonly id: string; readonly name: string; readonly description: string }>;
 
 export interface RealLab extends CloudLab {
-  /** All rows of a list of Nova (`servers`) or Neutron (`security-groups`, `floatingips`). */
+  /** Returns all rows of a Nova list (`servers`) or a Neutron list (`security-groups`, `floatingips`). */
   rows(service: 'compute' | 'network', path: string, key: string): Promise<Rows>;
   alive(): Promise<readonly Instance[]>;
 }
@@ -25,7 +25,7 @@ export const realComponents: CloudComponents = {
   environment: (name) => process.env[name],
   wallNowMs,
   random: () => 0.5,
-  // Shorter than in life: the lab's machines are there in a second or two.
+  // Sleeps are shortened, because the test instances are ready within a second or two.
   sleep: (ms) => new Promise((wake) => setTimeout(wake, Math.min(ms, 500))),
 };
 
@@ -38,7 +38,7 @@ export async function openReal(components = realComponents): Promise<Cloud> {
 interface Access {
   readonly token: string;
   readonly urls: Readonly<Record<string, string>>;
-  /** `application_credentials` or `access_rules` of the user. */
+  /** Returns the user's `application_credentials` or `access_rules`. */
   identity(what: string): Promise<unknown>;
 }
 
@@ -92,7 +92,7 @@ export async function openRealLab(): Promise<RealLab> {
     rows,
     alive,
     count: async () => (await rows('compute', 'servers', 'servers')).length,
-    until: (predicate) => until('the machines are as expected', predicate, BOUND_MS),
+    until: (predicate) => until('the instances are in the expected state', predicate, BOUND_MS),
     async close() {
       for (const runId of new Set(['run1', ...(await alive()).map((instance) => instance.runId)])) {
         const ids = (await alive()).filter((instance) => instance.runId === runId).map(({ id }) => id);
@@ -104,8 +104,8 @@ export async function openRealLab(): Promise<RealLab> {
 }
 
 /**
- * What Neutron's metadata agent does on a host: tells Nova's metadata service which machine asks. `url` is the service
- * as the machine sees it.
+ * Acts as Neutron's metadata agent: it identifies the requesting instance to Nova's metadata service. `url` is the
+ * service as the instance sees it.
  */
 export async function metadataFor(serverId: string, projectId: string): Promise<{ readonly url: string; close(): void }> {
   const signature = createHmac('sha256', 'sekret').update(serverId).digest('hex');

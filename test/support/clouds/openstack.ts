@@ -1,7 +1,8 @@
-// A made-up OpenStack over HTTP on loopback: Keystone v3 (or Rackspace's identity v2.0), Nova, Neutron and Glance of
-// one project, in the wording of each. Tokens end; lists have pages of two rows; any call can be made to fail before or
-// after it was carried out, and the launcher can be cut off for good after the k-th call. What the project holds and
-// how it changes is openstack-project.ts; test/compliance/cloud-openstack-real.test.ts says where the real one differs.
+// A fake OpenStack over HTTP on loopback: Keystone v3 (or Rackspace identity v2.0), Nova, Neutron and Glance for one
+// project, each with its own response format. Tokens expire, lists have pages of two rows, any call can be made to fail
+// before or after it takes effect, and the launcher can be cut off permanently after the k-th call. The project state
+// is in openstack-project.ts, and test/compliance/cloud-openstack-real.test.ts documents where a real OpenStack
+// differs.
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -25,12 +26,12 @@ const BODY_BYTES_MAX = 1_048_576;
 const USER_ID = 'fedcba9876543210fedcba9876543210';
 
 export interface Fault {
-  /** `POST /compute/v2.1/servers`, or a part of it. */
+  /** The call to match, e.g. `POST /compute/v2.1/servers`, or a substring of it. */
   readonly call: string;
   times: number;
-  /** 'drop' = the connection is cut. */
+  /** 'drop' closes the connection. */
   readonly answer: StackError | 'drop';
-  /** 'after' = it was done and the answer is lost or wrong. */
+  /** With 'after', the call takes effect, but the response is lost or wrong. */
   readonly when?: 'before' | 'after';
 }
 
@@ -38,7 +39,7 @@ export class FakeOpenStack {
   readonly kind: Kind;
   readonly project: FakeProject;
   readonly faults: Fault[] = [];
-  /** In the order of their arrival, those that were refused too. */
+  /** All calls in order of arrival, including rejected ones. */
   readonly log: string[] = [];
   readonly acts = new Map<number, () => void>();
   readonly bodies: Json[] = [];
@@ -57,7 +58,7 @@ export class FakeOpenStack {
     return this.kind === 'v3' ? 'RegionOne' : this.kind === 'classic' ? 'ORD' : 'SJC3';
   }
 
-  /** Tokens given so far are good for nothing. */
+  /** Invalidates all tokens issued so far. */
   endTokens(): void {
     this.#tokens.clear();
   }
@@ -173,7 +174,7 @@ export class FakeOpenStack {
       }
       case 'GET /servers/detail': {
         const wanted = JSON.parse(this.project.isClassic ? '{}' : (query.get('metadata') ?? '{}')) as Json;
-        // A page that goes on is the same look.
+        // Later pages belong to the same listing.
         if (!query.has('marker')) for (const server of project.present()) server.looks += 1;
         const all = project
           .present()
@@ -214,7 +215,7 @@ export class FakeOpenStack {
     }
   }
 
-  /** As lists show it: without the fault of what never had a host, which the real Nova keeps elsewhere. */
+  /** The server as lists show it, without the fault of a server that never had a host, which the real Nova stores elsewhere. */
   serverJson(server: FakeServer): Json {
     const { project } = this;
     const { status, task } = project.stateOf(server);
@@ -297,7 +298,7 @@ export class FakeOpenStack {
 const unauthorized = (): StackError =>
   new StackError(401, { error: { code: 401, message: 'The request you have made requires authentication.', title: 'Unauthorized' } });
 
-/** Two at a time, however many are asked for: a client that reads one page only is found out. */
+/** Returns two rows at a time regardless of the requested limit, to catch a client that reads only one page. */
 function page<T>(all: readonly T[], query: URLSearchParams): { rows: T[]; next: string | null } {
   const marker = query.get('marker');
   const idOf = (row: T | undefined): string => (row as { id?: string } | undefined)?.id ?? '';
@@ -325,7 +326,7 @@ async function bodyOf(request: IncomingMessage): Promise<Json> {
   return text === '' ? {} : (JSON.parse(text) as Json);
 }
 
-/** Long enough for the calls that came together to be seen together. */
+/** Delays the call so that concurrent calls overlap. */
 async function inBurst(burst: FakeProject['burst'], response: ServerResponse): Promise<void> {
   burst.now += 1;
   burst.most = Math.max(burst.most, burst.now);

@@ -1,6 +1,5 @@
-// A made-up Amazon price list on loopback, in the form of the real files: lines about the file, column names, a rate a
-// line. Every rate that must not be taken for a machine's price is cheaper or dearer than the right one, so that a
-// reader who takes it is found out.
+// A fake AWS price list on loopback, in the format of the real files: metadata lines, column names, and one rate per
+// line. Every rate that is not an instance's price differs from the correct one, to catch a parser that picks it.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -84,7 +83,7 @@ export interface FakePriceList {
   close(): Promise<void>;
 }
 
-/** Has eu-central-1 and nothing else. Sends in small pieces, so that lines are cut anywhere. */
+/** Serves only eu-central-1. Sends small chunks, so that lines are split at arbitrary positions. */
 export async function startPriceList(services: readonly string[] = Object.keys(FILES)): Promise<FakePriceList> {
   const asked: string[] = [];
   const server = createServer(({ url = '' }, response) => {

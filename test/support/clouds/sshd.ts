@@ -1,5 +1,5 @@
-// A real sshd on loopback for tests of the ssh cloud: four addresses of it are four hosts, with keys, known hosts and a
-// client's configuration of its own. Nothing of the user's ssh is read or changed.
+// Runs a real sshd on loopback for tests of the ssh provider. Its four addresses act as four hosts, with dedicated
+// keys, known hosts and client configuration. The user's own SSH files are neither read nor changed.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -17,7 +17,7 @@ export const HOSTS = [1, 2, 3, 4].map((last) => `127.0.0.${last}`);
 export interface SshLab {
   readonly folder: string;
   readonly port: number;
-  /** Writes a client's configuration and answers its path: with this key, and these known hosts. */
+  /** Writes a client configuration with the given key and known hosts file, and returns its path. */
   configWith(name: string, key?: string, known?: string): string;
   close(): Promise<void>;
 }
@@ -33,19 +33,19 @@ export async function startSshLab(): Promise<SshLab> {
   const lines = [
     ...HOSTS.map((host) => `ListenAddress ${host}:${port}`),
     ...[`HostKey ${folder}/host`, `AuthorizedKeysFile ${folder}/authorized`, `PidFile ${folder}/sshd.pid`],
-    // The folder of a test is below /tmp, which everybody may write.
+    // The test folder is under /tmp, which is world-writable.
     ...['StrictModes no', 'PasswordAuthentication no', 'KbdInteractiveAuthentication no', 'UsePAM no', 'PermitRootLogin prohibit-password'],
     'MaxStartups 100',
-    // A test logs in hundreds of times. The person's own start files of the shell, and keys that outlast quantum
-    // computers, would be most of its time.
+    // A test logs in hundreds of times. The user's shell startup files and post-quantum key exchange would take most of
+    // its time.
     `SetEnv HOME=${folder}/home`,
     'KexAlgorithms curve25519-sha256',
   ];
   mkdirSync(join(folder, 'home'));
   writeFileSync(join(folder, 'sshd_config'), `${lines.join('\n')}\n`);
-  // Debian's sshd wants it, and its unit is not what starts it here.
+  // Debian's sshd needs this folder, which its systemd unit normally creates.
   if (process.getuid?.() === 0) mkdirSync('/run/sshd', { recursive: true, mode: 0o755 });
-  // sshd insists on being started by its absolute path.
+  // sshd must be started with an absolute path.
   const server: ChildProcess = spawn(findExecutable('sshd') as string, ['-D', '-e', '-f', join(folder, 'sshd_config')], {
     stdio: ['ignore', 'ignore', 'pipe'],
   });
@@ -53,8 +53,8 @@ export async function startSshLab(): Promise<SshLab> {
   server.stderr?.setEncoding('utf8').on('data', (chunk: string) => {
     said += chunk;
   });
-  await until('sshd listens', async () => {
-    if (server.exitCode !== null) throw new Error(`sshd ended: ${said}`);
+  await until('sshd is listening', async () => {
+    if (server.exitCode !== null) throw new Error(`sshd exited: ${said}`);
     return said.includes(`Server listening on ${HOSTS[3]}`) || said.split('Server listening').length > HOSTS.length;
   });
   const configWith = (name: string, key = 'user', known = 'known'): string => {
@@ -70,8 +70,8 @@ export async function startSshLab(): Promise<SshLab> {
     configWith,
     async close() {
       server.kill('SIGTERM');
-      // It removes its own file on its way out, and a folder that changes meanwhile is removed in part.
-      await until('sshd has ended', async () => server.exitCode !== null || server.signalCode !== null);
+      // sshd removes its PID file on exit, and a folder that changes during removal is only partly removed.
+      await until('sshd has exited', async () => server.exitCode !== null || server.signalCode !== null);
       rmSync(folder, { recursive: true, force: true });
     },
   };
