@@ -40,6 +40,6 @@ it.skipIf(need.isMissing)(
     expect(valuesOf(cut, 'host_cpu')).toEqual(valuesOf(atop, 'host_cpu').slice(0, -1));
     expect(cut.missing[0]?.text).toContain('atop failed');
     expect(later.map(({ series }) => series)).toEqual(first.map(({ series }) => series));
-    expect(later[0]?.missing[0]?.text).toContain('pulled earlier; now: no answer');
+    expect(later[0]?.missing[0]?.text).toContain('showing data from an earlier pull; latest pull: no response');
   },
 );

@@ -49,6 +49,6 @@ it('splits the first step into enough shards for all nodes, or reports that it c
 });
 
 it('reports all invalid flags together', async () => {
-  const problems = ['--from 500.5 is out of range for --up-to 320', 'this load is counted in users', '--hold is 1s'];
+  const problems = ['--from 500.5 is out of range for --up-to 320', 'this load is counted in users', '--hold 1s is out of range'];
   expect(await prepare('demo', { from: 500.5, hold: 1000 })).toMatchObject({ problems: problems.map((message) => ({ message })) });
 });

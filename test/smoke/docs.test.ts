@@ -248,10 +248,11 @@ function rowsUnder(markdown: string, first: string): string[][] {
 }
 const wordsIn = (cell: string): string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, word = '']) => word);
 
-it('every promise has a row with its tests in docs/architecture.md', () => {
+it('every guarantee has a row with its tests in docs/architecture.md', () => {
   const rows = markedTables(read('docs/architecture.md')).find(({ marker }) => marker === 'promises')?.rows ?? [];
   expect(rows.map(([name]) => name)).toEqual(['P1', 'P2', 'P3', 'P4', 'P5', 'P6', 'P7', 'P8']);
-  // The link test checks that the files exist. This one checks that each promise links to at least one, and only to tests.
+  // The link test checks that the files exist. This one checks that each guarantee links to at least one, and only to
+  // tests.
   for (const [name = '', , tests = ''] of rows) {
     const files = linksOf(tests);
     expect([name, files.length > 0]).toEqual([name, true]);

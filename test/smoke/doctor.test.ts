@@ -1,5 +1,5 @@
-// `doctor --install` with stand-ins for apt: what it asks for, when it updates the lists first, and that what the
-// package brings is then found. The stand-ins are the only programs in PATH, so the machine itself is not touched.
+// Tests `doctor --install` with a mock apt: the packages that it requests, when it updates the package lists first, and
+// that it detects the installed program. The mocks are the only programs in PATH, so the machine is not modified.
 
 import { spawnSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -23,7 +23,7 @@ interface Stage {
   aptGet: string;
 }
 
-/** Runs doctor in a folder that is its whole PATH. */
+/** Runs `doctor` with a folder of mocks as its entire PATH. */
 function runDoctor({ candidate, aptGet }: Stage) {
   const folder = mkdtempSync(join(scratchPath, 'path-'));
   const logPath = join(folder, 'apt.txt');
@@ -54,18 +54,18 @@ const options = '-o DPkg::Lock::Timeout=600 -y -q';
 const root = needsRoot();
 
 describe.skipIf(root.isMissing)(root.title('doctor --install'), () => {
-  it('installs the missing package, and finds what it brings', () => {
+  it('installs the missing package and detects its program', () => {
     const { status, sipp, asked } = runDoctor({ candidate: '3.6.1-1', aptGet: bringSipp });
     expect({ status, isOk: sipp?.isOk }).toEqual({ status: 0, isOk: true });
     expect(asked).toEqual([`${options} install --no-install-recommends sip-tester`]);
   });
 
-  it('updates the lists first when they do not know the package', () => {
+  it('updates the package lists first when the package is unknown', () => {
     const { asked } = runDoctor({ candidate: '(none)', aptGet: bringSipp });
     expect(asked).toEqual([`${options} update`, `${options} install --no-install-recommends sip-tester`]);
   });
 
-  it('says so when it cannot, and what that costs; an optional part is no failure', () => {
+  it('reports a failed installation and its consequence, but succeeds if the component is optional', () => {
     const { status, sipp, said } = runDoctor({ candidate: '3.6.1-1', aptGet: 'exit 100' });
     expect({ status, isOk: sipp?.isOk }).toEqual({ status: 0, isOk: false });
     expect(sipp?.cost).toContain('SIPp');

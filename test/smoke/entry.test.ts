@@ -1,6 +1,6 @@
-// Starts the real entry on the real Node, as a user's shell does. A test runner compiles what Node refuses and resolves
-// what Node does not, so only this shows that the program starts: on the pinned runtime, on the machine's own older
-// Node when there is one, and as the bundle, copied to a folder that has no node_modules anywhere above it.
+// Starts the real entry point on a real Node, as a user's shell does. The test runner compiles and resolves code that
+// Node would reject, so only these tests prove that the program starts. They cover the pinned runtime, the system's
+// older Node if there is one, and the bundle in a folder without access to node_modules.
 
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -25,7 +25,7 @@ function start(executable: string, ...args: string[]) {
   return spawnSync(executable, args, { cwd: scratchPath, encoding: 'utf8', timeout: 60_000 });
 }
 
-/** A copy of the entry in a folder with these files, which are empty, and no packages. */
+/** Copies the entry point into a folder that has only the given empty files and no packages. */
 function entryAlone(...files: string[]): string {
   const folder = mkdtempSync(join(scratchPath, 'alone-'));
   for (const path of ['node/quilt-swarm.mjs', ...files]) mkdirSync(join(folder, dirname(path)), { recursive: true });
@@ -35,40 +35,40 @@ function entryAlone(...files: string[]): string {
   return copyPath;
 }
 
-/** What every way of starting must answer alike. */
+/** Defines the tests that every way of starting the program must pass. */
 function answersAsAlways(executable: string, path: () => string): void {
   it('--version prints the version', () => {
     expect(start(executable, path(), '--version')).toMatchObject({ status: 0, stdout: `${version}\n`, stderr: '' });
   });
 
-  it('--help names the verbs', () => {
+  it('--help lists the commands', () => {
     const { status, stdout, stderr } = start(executable, path(), '--help');
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
     expect(stdout).toContain('Usage: quilt-swarm');
     expect(stdout).toContain('doctor');
   });
 
-  it('--help of a verb says its defaults for people', () => {
+  it('--help of a command prints human-readable defaults', () => {
     const { status, stdout } = start(executable, path(), 'console', '--help');
     expect(status).toBe(0);
     expect(stdout).toContain('(default: 127.0.0.1:7717)');
     expect(stdout).not.toMatch(/default: [[{]/);
   });
 
-  it('an unknown verb is exit 104 with the nearest one', () => {
+  it('an unknown command exits with 104 and suggests the closest one', () => {
     const { status, stderr } = start(executable, path(), 'docter');
     expect(status).toBe(104);
     expect(stderr).toContain('docter');
     expect(stderr).toMatch(/did you mean.*doctor/i);
   });
 
-  it('an unknown flag is exit 104 with the nearest one', () => {
+  it('an unknown flag exits with 104 and suggests the closest one', () => {
     const { status, stderr } = start(executable, path(), 'doctor', '--jsn');
     expect(status).toBe(104);
     expect(stderr).toMatch(/did you mean.*--json/i);
   });
 
-  it('a result that is larger than a pipe holds is read whole by whoever reads late', () => {
+  it('a slow reader receives all output that exceeds the pipe buffer', () => {
     const shell = spawnSync('sh', ['-c', '"$0" "$1" validate --schema | (sleep 1; wc -c)', executable, path()], {
       encoding: 'utf8',
       timeout: 20_000,
@@ -77,7 +77,7 @@ function answersAsAlways(executable: string, path: () => string): void {
     expect(Number(shell.stdout)).toBe(schemaBytes);
   });
 
-  it('a verb runs', () => {
+  it('a command runs', () => {
     const { status, stdout } = start(executable, path(), 'doctor', '--json');
     expect(status).toBe(0);
     expect(JSON.parse(stdout)).toMatchObject({ ready: true });
@@ -92,22 +92,22 @@ describe('the entry on the pinned runtime', () => {
     expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringContaining('inside WSL 2') });
   });
 
-  it('is what tests themselves run on', () => {
+  it('is the runtime that the tests use', () => {
     expect(Number.parseInt(process.versions.node, 10)).toBeGreaterThanOrEqual(24);
   });
 
   answersAsAlways(process.execPath, () => entryPath);
 
-  it('can fall back to the sources, which Node runs as they are', () => {
+  it('can fall back to the sources, which Node runs without a build', () => {
     const { status, stdout } = start(process.execPath, join(rootPath, 'node', 'main.ts'), 'doctor', '--json');
     expect(status).toBe(0);
     expect(JSON.parse(stdout)).toMatchObject({ ready: true });
   });
 
   it.each([
-    { what: 'its program', files: [], says: /dist\/quilt-swarm\.mjs is missing: [^\n]*install quilt-swarm again/ },
-    { what: 'the packages of its sources', files: ['node/main.ts'], says: /not installed: run npm ci in / },
-  ])('says in one line that $what is missing', ({ files, says }) => {
+    { what: 'its bundle', files: [], says: /dist\/quilt-swarm\.mjs is missing: [^\n]*reinstall quilt-swarm/ },
+    { what: 'node_modules', files: ['node/main.ts'], says: /not installed: run npm ci in / },
+  ])('reports in one line that $what is missing', ({ files, says }) => {
     const { status, stdout, stderr } = start(process.execPath, entryAlone(...files), '--version');
     expect({ status, stdout }).toEqual({ status: 1, stdout: '' });
     expect(stderr).toMatch(says);
@@ -121,7 +121,7 @@ describe.skipIf(older === undefined)(
   () => {
     answersAsAlways(older ?? '', () => entryPath);
 
-    it('says in one line what it needs when the pinned runtime is not installed', () => {
+    it('reports the required Node version in one line when the pinned runtime is not installed', () => {
       const { status, stdout, stderr } = start(older ?? '', entryAlone('dist/quilt-swarm.mjs'), '--version');
       expect({ status, stdout }).toEqual({ status: 1, stdout: '' });
       expect(stderr).toMatch(/^quilt-swarm: needs Node 24 or newer \(this is v\d+\.[^\n]*install Node 24[^\n]*\n$/);
@@ -129,7 +129,7 @@ describe.skipIf(older === undefined)(
   },
 );
 
-/** A stand-in for the program: reports what reaches it, so that the entry's own part can be seen. */
+/** A mock program that prints what it receives, to test the entry point in isolation. */
 const probeProgram = `
 process.on('SIGTERM', () => { console.log('SIGTERM reached'); process.exit(42); });
 process.on('SIGHUP', () => { console.log('SIGHUP reached'); process.exit(43); });
@@ -139,7 +139,7 @@ setInterval(() => {}, 1000);
 console.log(JSON.stringify({ pid: process.pid, argv: process.argv.slice(2), launched: process.env.QUILT_LAUNCHED ?? null }));
 `;
 
-/** The entry beside a bundle that is the probe, and the real node_modules beside both. */
+/** Copies the entry point next to a bundle that contains the probe, with a link to the real node_modules. */
 function entryWithProbe(): string {
   const folder = mkdtempSync(join(scratchPath, 'probe-'));
   for (const each of ['node', 'dist']) mkdirSync(join(folder, each));
@@ -169,7 +169,7 @@ describe.skipIf(older === undefined)(`re-execution ${older === undefined ? '(ski
     return { ...launched, hello };
   }
 
-  it('passes arguments on and leaves no trace in the environment', async () => {
+  it('forwards arguments and leaves no marker in the environment', async () => {
     const { launcher, exited, hello } = await launchRunning('run', '--flag', 'a b', '');
     expect(hello).toMatchObject({ argv: ['run', '--flag', 'a b', ''], launched: null });
     expect(hello.pid).not.toBe(launcher.pid);
@@ -180,7 +180,7 @@ describe.skipIf(older === undefined)(`re-execution ${older === undefined ? '(ski
   it.each([
     ['SIGTERM', 42],
     ['SIGHUP', 43],
-  ] as const)('passes %s on and ends with the exit code of the program', async (signal, code) => {
+  ] as const)('forwards %s and exits with the exit code of the program', async (signal, code) => {
     const { launcher, exited, closed, output } = await launchRunning();
     launcher.kill(signal);
     expect(await exited).toEqual([code, null]);
@@ -188,21 +188,21 @@ describe.skipIf(older === undefined)(`re-execution ${older === undefined ? '(ski
     expect(output()).toContain(`${signal} reached`);
   });
 
-  it('ends with the code that the program ends with', async () => {
+  it('exits with the exit code of the program', async () => {
     const { exited } = await launch('code');
     expect(await exited).toEqual([7, null]);
   });
 
-  it('dies of the signal that the program dies of', async () => {
+  it('terminates with the signal that killed the program', async () => {
     const { exited } = await launch('die');
     expect(await exited).toEqual([null, 'SIGKILL']);
   });
 
-  it('killed outright, it takes the program with it', async () => {
+  it('terminates the program when it is killed with SIGKILL', async () => {
     const { launcher, exited, closed, output } = await launchRunning();
     launcher.kill('SIGKILL');
     await exited;
-    // The program holds the other end of this pipe: it closes when the program is gone.
+    // The program holds the other end of this pipe, so the pipe closes when the program exits.
     await closed;
     expect(output()).toContain('SIGTERM reached');
   });
@@ -216,7 +216,7 @@ describe('the bundle', () => {
     expect(await sharedBuild()).toMatchObject({ status: 0, stderr: '' });
   });
 
-  it('gets its entry file last, so that a checkout does not run an interrupted build', async () => {
+  it('writes its entry file last, so that a checkout does not run an interrupted build', async () => {
     const written = (await sharedBuild()).stdout.match(/[\w-]+\.mjs/g);
     expect(written).toContain('worker.mjs');
     expect(written?.at(-1)).toBe('quilt-swarm.mjs');
@@ -245,7 +245,7 @@ describe('type stripping', () => {
   });
   const sources = files.filter((file) => file.endsWith('.ts'));
 
-  it('takes every source file as it stands', () => {
+  it('accepts every source file', () => {
     expect(sources).toContain(join('node', 'main.ts'));
     const refused = sources.flatMap((file) => {
       try {
@@ -258,7 +258,7 @@ describe('type stripping', () => {
     expect(refused).toEqual([]);
   });
 
-  it('would notice what it is there to notice', () => {
+  it('rejects non-erasable syntax', () => {
     expect(() => stripTypeScriptTypes('enum Color { red }', { mode: 'strip' })).toThrow();
   });
 });

@@ -1,6 +1,6 @@
-// quilt-swarm as users get it: packed once from this tree, installed by npm into empty folders, and used there on the
-// machine's own Node and on the pinned one. Nothing else shows what npm leaves out, what it brings along, and what it
-// says while it does. The tree is copied first, because packing builds dist/, which other tests may be running.
+// Tests quilt-swarm as users receive it: packed once from this tree, installed by npm into empty folders, and run on
+// the system's Node and on the pinned one. Only these tests show which files and dependencies npm installs and what it
+// prints. The tree is copied first, because packing rebuilds dist/, which other tests may be using.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -23,12 +23,12 @@ const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-package-'));
 const at = (...names: string[]): string => join(scratchPath, ...names);
 const { version } = JSON.parse(readFileSync(join(rootPath, 'package.json'), 'utf8')) as { version: string };
 const older = olderNode();
-/** Long: npm unpacks a runtime, and other tests are running. */
+/** The timeout is long because npm unpacks a runtime while other tests are running. */
 const MS_MAX = 300_000;
 
 const isAsked = process.env.QUILT_TEST_INSTALL !== undefined;
 
-/** The dearest of these tests wait for somebody who has the time. */
+/** The most expensive tests run only on request. */
 const unlessAsked = isAsked ? '' : ': SKIPPED, npm run test:install does it';
 if (isAsked) declarePrograms('curl', 'git');
 
@@ -38,21 +38,21 @@ afterAll(() => {
   rmSync(scratchPath, { recursive: true, force: true });
 });
 
-/** A folder with nothing but this Node: the one that it lies in may hold all of the machine's programs. */
+/** Returns a folder that contains only this Node, because its own folder may hold all system programs. */
 function folderWith(node: string): string {
   const folder = at(node === older ? 'older-node' : 'pinned-node');
   if (mkdirSync(folder, { recursive: true }) !== undefined) symlinkSync(node, join(folder, 'node'));
   return folder;
 }
 
-/** What npm itself and the installed command run on. */
+/** The environment for npm and the installed command. */
 const environmentOn = (node: string): NodeJS.ProcessEnv => ({
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
   PATH: [folderWith(node), process.env.PATH].join(delimiter),
   QUILT_LOCAL_MACHINES: at('machines'),
 });
 
-/** Not `spawnSync`: it can take minutes beside others, and a test process that stands still so long is killed. */
+/** Avoids `spawnSync`: a command can take minutes under load, and a test process that blocks for that long is killed. */
 async function run(node: string, folder: string, command: string, ...args: string[]): Promise<{ stdout: string; stderr: string }> {
   mkdirSync(folder, { recursive: true });
   const child = spawn(command, args, { cwd: folder, env: environmentOn(node), stdio: ['ignore', 'pipe', 'pipe'], timeout: MS_MAX });
@@ -64,7 +64,7 @@ async function run(node: string, folder: string, command: string, ...args: strin
   return { stdout, stderr };
 }
 
-/** Starts a command that serves until it is ended; answers its first line. */
+/** Starts a long-running command and returns its first line of output. */
 async function serve(node: string, folder: string, command: string, ...args: string[]): Promise<string> {
   const child = spawn(command, args, { cwd: folder, env: environmentOn(node), stdio: ['ignore', 'pipe', 'ignore'] });
   started.push(child);
@@ -80,7 +80,7 @@ interface Packed {
 let packed: Packed;
 let archive: string;
 
-/** What git has of this tree, or would have. */
+/** Copies the tree without the files that git ignores. */
 function copyTree(to: string): void {
   const left = new Set(['.git', 'node_modules', 'dist', 'runs', 'coverage', '.quilt']);
   cpSync(rootPath, to, { recursive: true, filter: (path) => !left.has(basename(path)) });
@@ -89,7 +89,7 @@ function copyTree(to: string): void {
 beforeAll(async () => {
   copyTree(at('tree'));
   symlinkSync(join(rootPath, 'node_modules'), at('tree', 'node_modules'));
-  // Packing builds; where the run has a build already, that is packed.
+  // Packing triggers a build, so reuse the test run's shared build when possible.
   if (!isAsked) await linkProgram(at('tree', 'dist'), { hasPage: true });
   const flags = isAsked ? [] : ['--ignore-scripts'];
   const { stdout } = await run(process.execPath, at('tree'), 'npm', 'pack', '--json', '--silent', ...flags);
@@ -99,7 +99,7 @@ beforeAll(async () => {
 
 letOthersGoFirst(2);
 describe('the archive', () => {
-  it('holds what runs, its manual, and nothing else', () => {
+  it('contains only the program and its manual', () => {
     const runs =
       /^(dist\/|node\/quilt-swarm\.mjs$|scenarios\/(scouts\/)?[\w.-]+\.(yaml|json)$|package\.json$|LICENSE$|(README|CHANGELOG)\.md$|docs\/([\w-]+\/)?[\w-]+\.md$|docs\/scoreboard\.png$|bootstrap\/Dockerfile$)/;
     const paths = packed.files.map(({ path }) => path);
@@ -112,7 +112,7 @@ describe('the archive', () => {
   });
 });
 
-/** The starter with a run of seconds, and thresholds that a busy machine keeps. */
+/** Shortens the starter scenario to a few seconds and relaxes its thresholds for a busy machine. */
 function shorten(path: string): void {
   const scenario = readFileSync(path, 'utf8')
     .replace('hold: 20s', 'hold: 3s')
@@ -120,8 +120,8 @@ function shorten(path: string): void {
   writeFileSync(path, scenario.replace('p(95)<500', 'p(95)<5000').replace('uniform: [500ms, 2s]', 'uniform: [100ms, 300ms]'));
 }
 
-// The pinned one is there below, installed globally.
-describe("installed into an empty folder, on the machine's own Node", { timeout: MS_MAX }, () => {
+// The global installation below covers the pinned Node.
+describe("installed into an empty folder, on the system's Node", { timeout: MS_MAX }, () => {
   const node = older ?? process.execPath;
   const folder = at('folder');
   const command = join(folder, 'node_modules', '.bin', 'quilt-swarm');
@@ -129,14 +129,14 @@ describe("installed into an empty folder, on the machine's own Node", { timeout:
   let target: string;
 
   beforeAll(async () => {
-    // With Node 24 at hand nobody needs another.
+    // With Node 24 installed, the optional runtime is not needed.
     const flags = node === older ? [] : ['--omit=optional'];
     const { stderr } = await run(node, folder, 'npm', 'install', '--prefer-offline', ...flags, archive);
     expect(stderr).toBe('');
     expect(readdirSync(join(folder, 'node_modules')).filter((name) => !name.startsWith('.')).length).toBeLessThan(7);
   }, MS_MAX);
 
-  it('makes, checks and runs a scenario', async () => {
+  it('creates, validates and runs a scenario', async () => {
     expect((await quilt('--version')).stdout).toBe(`${version}\n`);
     await quilt('new', 'mine.yaml');
     shorten(join(folder, 'mine.yaml'));
@@ -152,7 +152,7 @@ describe("installed into an empty folder, on the machine's own Node", { timeout:
     expect(await answer.text()).toContain('<script');
   });
 
-  it.runIf(isAsked)(`runs on machines of its own, and packs itself for others${unlessAsked}`, async () => {
+  it.runIf(isAsked)(`launches local instances and bundles itself for other hosts${unlessAsked}`, async () => {
     await quilt('launch', 'mine.yaml', '--on', 'local:eu:c1=1', '--yes', '-e', target, '--json');
     await quilt('bundle', '--out', 'all.tar.gz');
     await run(node, join(folder, 'there'), 'tar', '-xzf', join(folder, 'all.tar.gz'));
@@ -163,7 +163,7 @@ describe("installed into an empty folder, on the machine's own Node", { timeout:
 });
 
 describe('installed in other ways', { timeout: MS_MAX }, () => {
-  it.runIf(isAsked)(`globally it is a command${unlessAsked}`, async () => {
+  it.runIf(isAsked)(`a global installation provides the command${unlessAsked}`, async () => {
     await run(process.execPath, at('global'), 'npm', 'install', '--global', '--prefix', at('global'), '--omit=optional', archive);
     const quilt = (...args: string[]) => run(process.execPath, at('global'), at('global', 'bin', 'quilt-swarm'), ...args);
     expect((await quilt('--version')).stdout).toBe(`${version}\n`);
@@ -188,7 +188,7 @@ describe('installed in other ways', { timeout: MS_MAX }, () => {
     expect(stdout).toBe(`${version}\n`);
   });
 
-  // It installs all that this repository is built with, which takes as long as everything above.
+  // This installs all build dependencies, which takes as long as all the tests above.
   it.runIf(isAsked)(`is packed from git${unlessAsked}`, async () => {
     copyTree(at('repository'));
     const git = (...args: string[]) => run(process.execPath, at('repository'), 'git', '-c', 'user.name=t', '-c', 'user.email=t@t', ...args);
@@ -197,7 +197,7 @@ describe('installed in other ways', { timeout: MS_MAX }, () => {
     await git('commit', '--quiet', '--message', 'all');
     const { stdout } = await run(process.execPath, at('git'), 'npm', 'pack', '--silent', `git+file://${at('repository')}`);
     const files = await run(process.execPath, at('git'), 'tar', '-tzf', stdout.trim().split('\n').at(-1) ?? '');
-    // Names of the page's parts and of the bundle's chunks have a hash of where they were built.
+    // The names of page assets and bundle chunks contain a hash that depends on the build location.
     const plain = (path: string): string => path.replace(/^package\//, '').replace(/-[\w-]{8}\.(m?js)\b/, '.$1');
     const there = new Set(files.stdout.split('\n').map(plain));
     expect(packed.files.map(({ path }) => plain(path)).filter((path) => !there.has(path))).toEqual([]);

@@ -1,5 +1,5 @@
-// Proves that a test cannot use an optional program without declaring it. Vitest runs planted files behind the real gate,
-// on a PATH that has a program named `sipp`.
+// Proves that a test cannot use an optional program without declaring it. Vitest runs generated test files behind the
+// real gate, with a program named `sipp` in PATH.
 
 import { execFile } from 'node:child_process';
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -41,7 +41,7 @@ interface Report {
   readonly testResults: readonly { readonly assertionResults: readonly { readonly title: string; readonly status: string }[] }[];
 }
 
-/** The outcome of each planted test, by its title. */
+/** Returns the outcome of each generated test by title. */
 async function outcomes(environment: NodeJS.ProcessEnv): Promise<Record<string, string>> {
   const PATH = [join(folder, 'bin'), process.env.PATH].join(delimiter);
   const env = { ...process.env, PATH, QUILT_TEST_MACHINE_PATH: undefined, QUILT_TEST_BARE: undefined, ...environment };

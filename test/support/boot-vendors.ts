@@ -1,5 +1,5 @@
-// The user data of each vendor that boots by cloud-init, as it arrived there: the launch's order, carried out by the
-// vendor's own file against its stand-in, and read from what the stand-in was asked for.
+// Launches against the mock of each provider that boots with cloud-init, using the real provider adapter, and returns
+// the user data that the mock received.
 
 import type { FleetPart } from '../../bootstrap/fleet-record.ts';
 import { startFakeEc2 } from './clouds/ec2.ts';
@@ -13,7 +13,7 @@ import { openStackLab } from './clouds/openstack-lab.ts';
 const never = new AbortController().signal;
 const decoded = (base64: unknown): string => Buffer.from(String(base64), 'base64').toString();
 
-/** As after `--on`; the names before the first colon are those of `ARRIVED`. */
+/** Values for `--on`. The provider names match the keys of `RECEIVED`. */
 export const ORDERED = ['aws:us-east-1:c7i.large=1', 'gce:us-central1:e2-standard-2=1', 'openstack:RegionOne:m1.small=1'];
 
 const ARRIVED: Readonly<Record<string, (part: FleetPart) => Promise<string | undefined>>> = {
@@ -43,6 +43,6 @@ const ARRIVED: Readonly<Record<string, (part: FleetPart) => Promise<string | und
 
 export async function arrivedUserData(part: FleetPart): Promise<string> {
   const userData = await ARRIVED[part.cloud]?.(part);
-  if (userData === undefined) throw new Error(`nothing was launched at ${part.cloud}`);
+  if (userData === undefined) throw new Error(`no instance was launched on ${part.cloud}`);
   return userData;
 }

@@ -1,6 +1,6 @@
-// A participant of node/calls on a clock turned by hand, with signalling and media that are made up: they know no
-// protocol, note what they are asked, and say what a test makes them say. Everything is one story, a line for each
-// thing with its time in milliseconds.
+// Harness for a node/calls participant with a manual clock and mock signaling and media. The mocks implement no
+// protocol: they record the calls made to them and emit the events that a test triggers. All activity goes into one
+// transcript, with a timestamp in milliseconds on each line.
 
 import { z } from 'zod';
 import type { Clock } from '../../node/base/clock.ts';
@@ -14,7 +14,7 @@ import type { EndpointContext } from '../../node/endpoints/endpoint.ts';
 import type { Recorder } from '../../node/report/stats-types.ts';
 import { createHandClock, type HandClock } from './hand-clock.ts';
 
-/** `wave` is a step that only this signalling knows. */
+/** `wave` is a step specific to the mock signaling. */
 const waveStep = z.strictObject({ wave: z.string() });
 const optionsShape = z.strictObject({
   ...callOptions,
@@ -22,7 +22,7 @@ const optionsShape = z.strictObject({
   media: z.strictObject(callMediaOptions).prefault({}),
 });
 
-/** The worker's clock on top of one turned by hand. */
+/** Adapts a manual clock to the worker's clock interface. */
 export function clockOf(hand: HandClock): Clock {
   let order = 0;
   const at: Clock['at'] = (atMs, callback) => {
@@ -49,27 +49,27 @@ export function clockOf(hand: HandClock): Clock {
   };
 }
 
-/** One made-up call. What it says to its participant is `told`. */
+/** A mock call. Tests emit events to the participant through `callListener`. */
 export interface MadeUpCall extends IncomingCall {
   wave(text: string, done: () => void): void;
   readonly told: CallListener;
-  /** Packets that have come in so far. */
+  /** Number of packets received so far. */
   received: number;
   isExpecting: boolean;
   firstPacket(): void;
-  /** The peer answers what was asked for last. */
+  /** Completes the most recent request to the peer. */
   agree(): void;
 }
 
 export interface CallLabInit {
-  /** As a scenario writes it. */
+  /** Behavior options in scenario syntax. */
   readonly behavior?: object;
   readonly isCalling?: boolean;
-  /** Whether the registrar answers goodbyes; absent: no registration. */
+  /** Whether the registrar responds to unregistration. If absent, the participant does not register. */
   readonly registrar?: 'polite' | 'silent';
-  /** False: keys go by signalling. */
+  /** If false, DTMF digits are sent through signaling. */
   readonly keysInMedia?: boolean;
-  /** What opening the signalling rejects with. */
+  /** The error with which opening the signaling rejects. */
   readonly openError?: Error;
   readonly graceMs?: number;
 }
@@ -77,12 +77,12 @@ export interface CallLabInit {
 export interface CallLab {
   readonly story: readonly string[];
   readonly sessions: readonly string[];
-  /** Samples by metric and tags: sums of counters, values of trends. */
+  /** Recorded samples by metric and tags: counter increments and trend values. */
   readonly samples: ReadonlyMap<string, readonly number[]>;
   readonly calls: readonly MadeUpCall[];
-  /** Somebody calls the participant. */
+  /** Simulates an incoming call. */
   ring(): MadeUpCall;
-  /** The call that was made last. */
+  /** Returns the most recent call. */
   call(): MadeUpCall;
   nowMs(): number;
   advance(ms: number): Promise<void>;
@@ -150,7 +150,7 @@ export async function startCallLab(init: CallLabInit = {}): Promise<CallLab> {
         listener = given;
       },
       get told() {
-        if (listener === null) throw new Error(`nobody listens to ${name}`);
+        if (listener === null) throw new Error(`${name} has no listener`);
         return listener;
       },
       hold: (isHeld, done) => ask(isHeld ? 'hold' : 'resume', done),

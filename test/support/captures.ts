@@ -1,4 +1,5 @@
-// Capture files made byte by byte: RTP in UDP in IP in frames, in both containers with all their byte orders and clocks.
+// Builds capture files byte by byte: RTP over UDP, IP and Ethernet, in pcap and pcapng with all byte orders and
+// timestamp resolutions.
 
 export const concat = (...parts: readonly Uint8Array[]): Uint8Array => Uint8Array.from(Buffer.concat(parts));
 export const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text.replaceAll(' ', ''), 'hex'));
@@ -70,6 +71,6 @@ export function nextGeneration(frames: readonly Frame[], { isLittle = true, reso
   );
 }
 
-/** So many packets of 20 ms, beginning at 1,000 s. */
+/** Returns one frame per sequence number, 20 ms apart, starting at 1,000 s. */
 export const call = (sequences: readonly number[], wrap = (packet: Uint8Array) => ethernet(ipv4(udp(packet))), unit = 1000): Frame[] =>
   sequences.map((sequence, index) => ({ seconds: 1000, fraction: index * 20 * unit, bytes: wrap(rtp({ sequence })) }));

@@ -1,4 +1,5 @@
-// Debian's Chromium for tests: no sandbox, since they run as root, and no large /dev/shm, which containers have not.
+// Launches Debian's Chromium for tests. The sandbox is off because tests run as root, and /dev/shm is not used because
+// it is small in containers.
 
 import { type Browser, chromium } from 'playwright-core';
 import { chromiumProgram, findExecutable } from '../../node/commands/parts/doctor-parts.ts';

@@ -1,5 +1,5 @@
-// RAS clients and the target's gatekeeper on a UDP network in memory, where a packet takes a millisecond of a clock that is
-// turned by hand. A test can also speak in the gatekeeper's place.
+// Harness that connects RAS clients and the target's gatekeeper over an in-memory UDP network. A packet takes one
+// millisecond on a manual clock. Tests can also inject messages as the gatekeeper.
 
 import { RasClient } from '../../node/h323/ras/client.ts';
 import type { AdmissionInit } from '../../node/h323/ras/types.ts';
@@ -16,7 +16,7 @@ import { TurnedClock } from './turned-clock.ts';
 
 export const HOST = '127.0.0.1';
 export const RAS_PORT = 1719;
-/** The one port that the run was not invited to. */
+/** The only port outside the run's targets. */
 export const BARRED_PORT = 9;
 export const guid = (byte: number): Uint8Array => new Uint8Array(16).fill(byte);
 
@@ -26,7 +26,7 @@ export class RasLab {
   readonly clock = new TurnedClock(0);
   readonly wallMs = (): number => 1_700_000_000_000 + this.clock.nowMs();
   readonly packets: { readonly bytes: Uint8Array; readonly message: RasMessage }[] = [];
-  /** Of the clients. */
+  /** Counter events reported by the clients. */
   readonly counts: string[] = [];
   readonly gatekeeperCounts: string[] = [];
   readonly sockets = new Map<number, UdpSocketInit>();
@@ -117,7 +117,7 @@ export class RasLab {
     return { client, events, address, hear, call: (to: string, more: Partial<AdmissionInit> = {}) => this.#call(client, to, more) };
   }
 
-  /** Calls are numbered from 1, in their reference and in every byte of their identifiers. */
+  /** Calls are numbered from 1. The number is used as the call reference and as every byte of the identifiers. */
   async #call(client: RasClient, text: string, more: Partial<AdmissionInit>) {
     const told: unknown[] = [];
     const tell = (what: unknown): void => void told.push(what);

@@ -1,5 +1,6 @@
-// Runs in a network of its own (own-network.ts), in the folder that it is given: atop, and Prometheus with a node
-// exporter, watch this machine; the exporter dies; then all is pulled as `report` does it, and printed.
+// A script that runs in its own network namespace (own-network.ts), in the given folder. It monitors the host with atop
+// and with Prometheus and a node exporter, and kills the exporter. It then pulls the data as `report` does and prints
+// it.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -15,7 +16,7 @@ const PROMETHEUS = '127.0.0.1:9090';
 const EXPORTER = '127.0.0.1:9100';
 const from = `http://${PROMETHEUS}`;
 
-/** The empty ATOPACCT keeps atop from turning on the kernel's process accounting. */
+/** An empty ATOPACCT prevents atop from enabling kernel process accounting. */
 const start = (program: string, ...args: string[]) => spawn(program, args, { stdio: 'ignore', env: { ...process.env, ATOPACCT: '' } });
 
 async function holds(query: string): Promise<boolean> {
@@ -43,11 +44,11 @@ const collectors = ['disable-defaults', 'cpu', 'loadavg', 'meminfo', 'diskstats'
 const exporter = start('prometheus-node-exporter', `--web.listen-address=${EXPORTER}`, ...collectors);
 const prometheus = start('prometheus', `--web.listen-address=${PROMETHEUS}`, '--config.file=prometheus.yml', '--storage.tsdb.path=data');
 try {
-  await until('two scrapes are in', () => holds('sum_over_time(up[1m]) >= 2'), 40_000);
+  await until('two scrapes have completed', () => holds('sum_over_time(up[1m]) >= 2'), 40_000);
   const startedWallMs = wallNowMs();
   await once(start('atop', '-w', 'whole.raw', '1', '8'), 'exit');
   exporter.kill('SIGKILL');
-  await until('the exporter has been missed', () => holds('max_over_time(up[6s]) == 0'));
+  await until('Prometheus reports the exporter as down', () => holds('max_over_time(up[6s]) == 0'));
   const run = { runId: 'real', startedWallMs, durationMs: wallNowMs() - startedWallMs } as RunSummary;
   writeFileSync('cut.raw', readFileSync('whole.raw').subarray(0, -100));
   const first = await pull({ sources: 'sources.yaml', source: ['atop=whole.raw', 'atop=cut.raw'] }, run);

@@ -1,11 +1,11 @@
-// Readers of snappy blocks and of remote write's protobuf for tests, written from the format descriptions and knowing
-// nothing of node/wire: what they read back is what a receiver would.
+// Test decoders for snappy blocks and the remote write protobuf. They are written from the format specifications,
+// independently of node/wire, so they read what a real receiver would.
 
-/** Throws when the bytes are not a whole snappy block. */
+/** Decompresses a snappy block. Throws if it is incomplete or invalid. */
 export function readSnappy(bytes: Uint8Array): Uint8Array {
   let at = 0;
   const next = (): number => {
-    if (at >= bytes.length) throw new Error('snappy: cut off');
+    if (at >= bytes.length) throw new Error('snappy: truncated');
     return bytes[at++]!;
   };
   const little = (count: number): number =>
@@ -52,7 +52,7 @@ export function readFields(bytes: Uint8Array): Field[] {
     let value = 0n;
     for (let shift = 0n; ; shift += 7n) {
       const byte = bytes[at++];
-      if (byte === undefined) throw new Error('protobuf: cut off');
+      if (byte === undefined) throw new Error('protobuf: truncated');
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
@@ -66,7 +66,7 @@ export function readFields(bytes: Uint8Array): Field[] {
       at += 8;
     } else if ((tag & 7) === 2) {
       const length = Number(varint());
-      if (at + length > bytes.length) throw new Error('protobuf: cut off');
+      if (at + length > bytes.length) throw new Error('protobuf: truncated');
       fields.push({ number, value: bytes.subarray(at, at + length) });
       at += length;
     } else throw new Error(`protobuf: wire type ${tag & 7}`);
@@ -75,7 +75,7 @@ export function readFields(bytes: Uint8Array): Field[] {
 }
 
 export interface ReadSeries {
-  /** In the order in which they were written. */
+  /** Label names in wire order. */
   readonly names: readonly string[];
   readonly labels: Readonly<Record<string, string>>;
   readonly samples: readonly { readonly value: number; readonly bits: bigint; readonly wallMs: number }[];

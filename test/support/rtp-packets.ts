@@ -1,5 +1,5 @@
-// RTP packets as data (RFC 3550, section 5), for tests that play a peer or look at what was sent. Where a payload begins
-// and ends, and what is refused, is the product's own reading (node/wire/rtp.ts).
+// RTP packets as objects (RFC 3550, section 5), for tests that act as a peer or inspect sent packets. Payload
+// boundaries and validation come from the product's parser (node/wire/rtp.ts).
 
 import { RTP_HEADER_BYTES, RTP_VERSION, rtpPayloadEnd, rtpPayloadStart } from '../../node/wire/rtp.ts';
 
@@ -16,16 +16,16 @@ export interface RtpPacket {
   readonly ssrc: number;
   /** At most 15. */
   readonly csrcs: readonly number[];
-  /** Whole words of data behind 16 bits that its profile defines (5.3.1). */
+  /** Header extension: 16 profile-defined bits, followed by whole 32-bit words (5.3.1). */
   readonly extension: { readonly profile: number; readonly bytes: Uint8Array } | null;
   readonly payload: Uint8Array;
-  /** Bytes after the payload, their count included; 0 = none. At most 255. */
+  /** Number of padding bytes, including the count byte, from 0 to 255. */
   readonly paddingBytes: number;
 }
 
 export type RtpFailure = 'truncated' | 'version' | 'padding';
 
-/** The packet, its byte fields views of `bytes`; or why it is none. */
+/** Parses a packet or returns the failure reason. The byte fields are views into `bytes`. */
 export function parseRtp(bytes: Uint8Array): RtpPacket | RtpFailure {
   const payloadStart = rtpPayloadStart(bytes, 0, bytes.length);
   if (payloadStart < 0) return payloadStart === RTP_VERSION ? 'version' : 'truncated';
@@ -50,7 +50,7 @@ export function parseRtp(bytes: Uint8Array): RtpPacket | RtpFailure {
   };
 }
 
-/** The packet as bytes. Numbers are taken modulo their width; an extension's bytes must be whole words. */
+/** Serializes a packet. Numbers are truncated to their field width, and extension data must be whole 32-bit words. */
 export function writeRtp(packet: RtpPacket): Uint8Array {
   const { csrcs, extension, payload, paddingBytes } = packet;
   const extensionAt = RTP_HEADER_BYTES + 4 * csrcs.length;

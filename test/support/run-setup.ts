@@ -1,6 +1,6 @@
-// What all files of a test run share, made when the run starts and removed after it. The program and the console's page
-// are built once and only when somebody wants them: a worker asks by a file (shared-build.ts), and learns the place from
-// the environment. The build belongs to the run and not to who asked first, whose process may end before it.
+// Global setup and teardown for a test run. The program and the console page are built once, on demand: a test worker
+// finds the shared folder in the environment and requests the build by creating a file (shared-build.ts). The build
+// runs here because the requesting process may exit before it finishes.
 
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { BUILD_FOLDER_VARIABLE, placesIn } from './shared-build.ts';
 const script = fileURLToPath(new URL('../../tools/build.ts', import.meta.url));
 const LOOK_MS = 50;
 
-/** Builds when it is asked to; the answer ends that. */
+/** Starts the build when it is requested. Returns a function that cancels the polling and the build. */
 function buildOnDemand(folder: string): () => void {
   const { wanted, dist, said } = placesIn(folder);
   let stop = (): void => {};
@@ -38,11 +38,11 @@ function buildOnDemand(folder: string): () => void {
 }
 
 export default function setup(): (() => void) | undefined {
-  // Each project of the run comes here; they share one.
+  // Each Vitest project calls this setup, and all share one folder.
   if (process.env[BUILD_FOLDER_VARIABLE] !== undefined) return undefined;
   const folder = mkdtempSync(join(tmpdir(), 'quilt-build-'));
   process.env[BUILD_FOLDER_VARIABLE] = folder;
-  // Nothing that is tested may ask the metadata service of the machine that tests it, or use its owner's login at Google.
+  // Code under test must not contact the metadata service of the test machine or use its owner's Google credentials.
   Object.assign(process.env, {
     AWS_EC2_METADATA_DISABLED: 'true',
     AWS_EC2_METADATA_SERVICE_ENDPOINT: 'http://127.0.0.1:1',
@@ -50,11 +50,12 @@ export default function setup(): (() => void) | undefined {
     GOOGLE_APPLICATION_CREDENTIALS: '',
     CLOUDSDK_CONFIG: folder,
   });
-  // Compiling the program is a fifth of what a process of a short run costs.
+  // Compilation is a fifth of the cost of a process in a short run.
   process.env.NODE_COMPILE_CACHE = join(folder, 'compiled');
-  // One does what two do, and a process less for each node is a sixth of what a short run costs. Who tests several says so.
+  // One worker per node is sufficient and saves a sixth of the cost of a short run. Tests that need more set the count
+  // explicitly.
   process.env.QUILT_WORKERS ??= '1';
-  // Launches are recorded there; whoever tests has launches of his own.
+  // Keeps test launches separate from the developer's own launch records.
   process.env.XDG_STATE_HOME = join(folder, 'state');
   linkBasePrograms(folder);
   const stopBuilding = buildOnDemand(folder);

@@ -1,5 +1,6 @@
-// A run as the runtime would report it, in miniature: four load nodes and a seed, 30 s of meetings, one node lost half
-// way. The same seed gives the same windows, so summaries and boards made from it can be compared with golden files.
+// A miniature run as the runtime would report it: four load nodes and a seed, 30 s of meetings, and one node lost
+// halfway. The windows are deterministic, so summaries and dashboards built from them can be compared with golden
+// files.
 
 import { keyedRng } from '../../node/base/rng.ts';
 import { type Aggregate, absorb, createAggregate } from '../../node/report/aggregate.ts';
@@ -46,10 +47,10 @@ export const SAMPLE_TYPES: readonly TypeMetrics[] = [
   },
 ];
 
-/** Planned active endpoints of a group at second `at`: up in 8 s, hold, down in the last 4. */
+/** Returns a group's planned active endpoints at second `at`: an 8 s ramp-up, a hold, and a 4 s ramp-down. */
 const plannedAt = (peak: number, at: number): number => Math.round(peak * Math.min(1, (at + 1) / 8, Math.max(0, (SECONDS - at) / 4)));
 
-/** Nodes that run load at second `at`: the survivors take the lost node's share over after six seconds. */
+/** Returns a node's fraction of the load at second `at`. The survivors take over the lost node's load after six seconds. */
 function shareOf(node: string, at: number): number {
   if (node === LOST) return at < LOST_AT_S ? 1 / 4 : 0;
   return at < LOST_AT_S + 6 ? 1 / 4 : 1 / 3;

@@ -1,5 +1,5 @@
-// Parts for tests of scenarios and plans: endpoint types that only describe, a short way to a valid scenario, and
-// random load shapes.
+// Helpers for scenario and plan tests: endpoint types that only declare their options and metrics, shortcuts for valid
+// scenarios, and random load shapes.
 
 import fc from 'fast-check';
 import { z } from 'zod';
@@ -11,7 +11,7 @@ import { NO_FILES, type ScenarioFiles } from '../../scenarios/endpoint-kind.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { renderProblems } from '../../scenarios/problems.ts';
 
-/** `http` and `exec` stand-ins with one strict option each: what validation needs and no more. */
+/** Mock `http` and `exec` types with the minimum that validation needs. */
 export const plainKinds: readonly EndpointKind[] = [
   {
     type: 'http',
@@ -37,7 +37,7 @@ export const plainKinds: readonly EndpointKind[] = [
   },
 ];
 
-/** Files of a pretended scenario folder. */
+/** Returns an in-memory scenario folder with the given files. */
 export const filesOf = (files: Readonly<Record<string, string | Uint8Array>>): ScenarioFiles => ({
   ...NO_FILES,
   read: (path) => (files[path] === undefined ? NO_FILES.read(path) : ok(Buffer.from(files[path]))),
@@ -50,13 +50,13 @@ export function parsed(text: string, variables: Readonly<Record<string, string>>
   return result.value;
 }
 
-/** The lines that a person would see; empty when the scenario is valid. */
+/** Returns the problem lines that a user would see, or an empty array if the scenario is valid. */
 export function problemLines(text: string, variables: Readonly<Record<string, string>> = {}, files: ScenarioFiles = NO_FILES): string[] {
   const result = parseScenario(text, 'scenario.yaml', { endpointTypes: plainKinds, variables, files });
   return result.ok ? [] : renderProblems(result.problems).split('\n').slice(0, -1);
 }
 
-/** A scenario of one group, by its parts, without going through text. */
+/** Builds a single-group scenario directly, without parsing text. */
 export function scenarioOf(group: Partial<ValidGroup> & Pick<ValidGroup, 'load'>, more: Partial<ValidScenario> = {}): ValidScenario {
   const whole: ValidGroup = {
     name: 'viewers',
@@ -101,15 +101,12 @@ export function scenarioOf(group: Partial<ValidGroup> & Pick<ValidGroup, 'load'>
   };
 }
 
-/** 0, 0.01, ... */
+/** Generates multiples of 0.01 from 0 to `max`. */
 export function hundredths(max: number): fc.Arbitrary<number> {
   return fc.integer({ min: 0, max: max * 100 }).map((count) => count / 100);
 }
 
-/**
- * Whole and broken levels, but none within rounding distance of a whole one: there the curve and its slots may rightly
- * disagree.
- */
+/** Integer and fractional levels, but none within rounding error of an integer, where the curve and its slots may legitimately disagree. */
 const level = fc.oneof(fc.integer({ min: 0, max: 60 }), hundredths(60));
 const lengthMs = fc.integer({ min: 1, max: 20_000 });
 

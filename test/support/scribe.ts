@@ -1,5 +1,5 @@
-// Writes logs for tests of the core as real authors would: sealed, chained, with clocks that follow everything written
-// before. What reaches whom is up to the test.
+// Builds logs for core tests as real authors would: entries are sealed, hash-chained, and have increasing Lamport
+// times. The test decides which node receives which entry.
 
 import { absorb, createFacts, type Facts, refOf } from '../../node/core/facts.ts';
 import type { Capabilities, DecisionRef, Entry, EntryBodies, EntryDraft, EntryKind, EntryOf, NodeId } from '../../node/core/messages.ts';
@@ -10,9 +10,9 @@ export interface Scribe {
   readonly entries: Entry[];
   write<K extends EntryKind>(author: NodeId, kind: K, body: EntryBodies[K]): EntryOf<K>;
   hello(author: NodeId, over?: Partial<EntryBodies['hello']>): Entry;
-  /** Votes of all these for the candidate, and its lead. */
+  /** Writes each voter's vote for the candidate, and the candidate's `lead` entry. */
   elect(term: number, candidate: NodeId, voters: readonly NodeId[], base?: Entry | null): Entry;
-  /** The founder elects itself in term 1 and makes these nodes the committee. Returns the second of the two decisions. */
+  /** The founder elects itself in term 1 and makes the given voters the committee. Returns the second of the two committee decisions. */
   found(founder: NodeId, voters: readonly NodeId[], acceptors?: readonly NodeId[]): Entry;
   committee(author: NodeId, term: number, previous: Entry | null, voters: readonly NodeId[], outgoing?: readonly NodeId[]): Entry;
   manifest(author: NodeId, over?: Parameters<typeof manifestOf>[0]): Entry;

@@ -1,6 +1,5 @@
-// The program and the console's page as all files of a test run share them (run-setup.ts builds). A test gets
-// a folder of its own with links to the files, so that it may rename and remove what it wants, and the processes that it
-// starts can be told by their path.
+// Gives tests access to the shared build of the program and the console page (see run-setup.ts). A test gets its own
+// folder of hard links, so it can rename or remove files, and its processes can be identified by their path.
 
 import { cpSync, existsSync, linkSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -8,13 +7,13 @@ import { until } from './until.ts';
 
 export const BUILD_FOLDER_VARIABLE = 'QUILT_TEST_BUILD';
 export const placesIn = (folder: string) => ({
-  /** Somebody needs the build. */
+  /** Created to request the build. */
   wanted: join(folder, 'wanted'),
   dist: join(folder, 'dist'),
-  /** There when the build has ended: its exit code and what it printed. */
+  /** Written when the build ends. Contains its exit code and output. */
   said: join(folder, 'said.json'),
 });
-/** For the hook that waits for the build, which takes seconds on an idle machine: only says when to give up. */
+/** Timeout for hooks that wait for the build, which takes seconds on an idle machine. */
 export const BUILD_MS_MAX = 90_000;
 
 export interface SharedBuild {
@@ -24,7 +23,7 @@ export interface SharedBuild {
   readonly distFolder: string;
 }
 
-/** The folder that all files of this test run share. */
+/** Returns the folder shared by all files of this test run. */
 export function buildFolder(): string {
   const folder = process.env[BUILD_FOLDER_VARIABLE];
   if (folder === undefined) throw new Error(`${BUILD_FOLDER_VARIABLE} is not set: is run-setup.ts in the vitest config?`);
@@ -38,14 +37,14 @@ export async function sharedBuild(): Promise<SharedBuild> {
   return { ...(JSON.parse(readFileSync(said, 'utf8')) as Omit<SharedBuild, 'distFolder'>), distFolder: dist };
 }
 
-/** The built program as it lies, for who only starts it. */
+/** Returns the path of the shared program, for tests that only start it. */
 export async function builtProgram(): Promise<string> {
   const { distFolder, status, stderr } = await sharedBuild();
   if (status !== 0) throw new Error(`the program could not be built: ${stderr}`);
   return join(distFolder, 'quilt-swarm.mjs');
 }
 
-/** The built program in `folder`, which is made; with the console's page when `hasPage`. */
+/** Creates `folder` and links the built program into it. Includes the console page if `hasPage` is set. */
 export async function linkProgram(folder: string, { hasPage = false } = {}): Promise<void> {
   const distFolder = dirname(await builtProgram());
   mkdirSync(folder, { recursive: true });
@@ -61,7 +60,7 @@ function linkOrCopy(from: string, to: string): void {
   try {
     linkSync(from, to);
   } catch {
-    // Another file system, or one without links.
+    // The target is on another file system, or hard links are not supported.
     cpSync(from, to);
   }
 }

@@ -1,12 +1,12 @@
-// Messages gone wrong, from a seed: bits flipped, parts cut, doubled and swapped for those of another message, numbers
-// and separators blown up, whole runs of random bytes. What comes out is mostly almost SIP, which is what finds faults.
+// A seeded mutation fuzzer for SIP messages. It flips bits, deletes, duplicates and splices ranges, and inserts extreme
+// numbers, separators and random bytes. Most results are almost valid SIP, which is the most effective at finding bugs.
 
 import type { Rng } from '../../node/base/rng.ts';
 
-/** Larger results are cut: a mutation that doubles may follow another. */
+/** Larger results are truncated, because duplicating mutations can compound. */
 const BYTES_MAX = 8192;
 
-/** What parsers stumble over. */
+/** Tokens that commonly break parsers. */
 const stumbles = [
   '\r\n',
   '\r\n\r\n',
@@ -55,7 +55,7 @@ function spliced(bytes: Buffer, from: number, to: number, middle: Uint8Array): B
 const randomBytes = (rng: Rng, length: number): Buffer => Buffer.from(Array.from({ length }, () => rng.below(256)));
 const spot = (bytes: Buffer, rng: Rng): number => rng.below(bytes.length + 1);
 
-/** A part of at most `most` bytes. */
+/** Picks a random range of at most `most` bytes. */
 function part(bytes: Buffer, rng: Rng, most: number): readonly [number, number] {
   const from = spot(bytes, rng);
   return [from, Math.min(bytes.length, from + rng.below(most + 1))];
@@ -98,7 +98,7 @@ const mutations: readonly Mutation[] = [
   },
 ];
 
-/** One to three mutations of a message of the corpus; one in fifty is noise alone. */
+/** Applies one to three mutations to a corpus message. One result in fifty is purely random bytes. */
 export function mutated(rng: Rng, corpus: readonly Buffer[]): Buffer {
   if (rng.below(50) === 0) return randomBytes(rng, rng.below(300));
   let bytes = pick(corpus, rng);

@@ -1,7 +1,7 @@
-// Well-formed SIP messages for tests: one call with early media, one registration with a challenge. Each is text with
-// its Content-Length right, and `sipBytes` makes the bytes.
+// Well-formed SIP messages for tests: a call with early media, and a registration with a challenge. Each is a string
+// with a correct Content-Length; `sipBytes` converts it to bytes.
 
-/** Lines to a message: the empty line and Content-Length are put in. */
+/** Joins lines into a message, adding Content-Length and the empty line. */
 export function sipText(lines: readonly string[], body = ''): string {
   return `${lines.join('\r\n')}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`;
 }

@@ -1,5 +1,4 @@
-// Stories of calls that come and go: 2xx and their ACKs, CANCEL and what it crosses, forks, BYE, by transcript file and
-// title.
+// Scripted call flows, keyed by transcript file and title: 2xx responses and their ACKs, CANCEL races, forking, and BYE.
 
 import { answer, answering, peerByeTo, type Scene, scene, within } from './sipstack-calls.ts';
 import type { Stories } from './sipstack-stories.ts';
@@ -237,7 +236,7 @@ const callsIn: Stories = {
 
 const branchOf = (request: string): string => /branch=([^;\r]+)/.exec(request)?.[1] ?? '';
 
-/** An answered call of the peer, acknowledged, by 100 ms. */
+/** Establishes an incoming call, answered and acknowledged by 100 ms. */
 function establish(s: Scene): void {
   s.request('INVITE', { body: SDP });
   s.to(10);

@@ -1,5 +1,5 @@
-// One stack and a peer played by the test, over a network of memory: what passes between them, what the stack's user is
-// told and what is counted, with times. '>' is sent by the stack, '<' by the peer. A datagram takes 1 ms.
+// Harness for one SIP stack and a scripted peer on an in-memory network with a 1 ms delay. It records a timestamped
+// transcript of messages, events and counters. '>' marks a message from the stack, and '<' one from the peer.
 
 import type { NetAddress } from '../../node/media/udp.ts';
 import type { CallEvent, IncomingCall, InviteInit, SipAgent, SipAgentInit, SipCall, SipStackInit } from '../../node/sip/types.ts';
@@ -10,19 +10,19 @@ import { brief, peerRequest, type ReplyParts, type RequestParts, replyText, SDP,
 export interface Scene {
   readonly lines: string[];
   readonly agent: SipAgent;
-  /** The last call that came in. */
+  /** Returns the most recent incoming call. */
   incoming(): IncomingCall;
   note(text: string): void;
   to(atMs: number): void;
   nowMs(): number;
   invite(over?: Partial<InviteInit>): SipCall;
-  /** The peer sends; `source`: from another address. */
+  /** Sends a message as the peer, or from another address if `source` is 'stranger'. */
   send(text: string, source?: 'peer' | 'stranger'): void;
   request(method: string, parts?: RequestParts): string;
   reply(request: string, status: number, parts?: ReplyParts): void;
-  /** The last message of that brief start ('INVITE', '200 INVITE') that the stack sent. */
+  /** Returns the stack's most recent message whose summary starts with `start`, such as 'INVITE' or '200 INVITE'. */
   heard(start: string): string;
-  /** Called with what the stack sends, to answer by itself; lines of both are noted. */
+  /** Called with each message that the stack sends, so that the peer can respond automatically. */
   onHeard: (text: string) => void;
   end(): Promise<readonly string[]>;
 }
@@ -49,9 +49,9 @@ export const describeEvent = (event: CallEvent): string => {
 export interface SceneInit {
   readonly agent?: Partial<SipAgentInit>;
   readonly stack?: Partial<SipStackInit>;
-  /** What the agent does with a call; absent: rings. */
+  /** Handles an incoming call. By default, the call rings. */
   readonly onInvite?: (call: IncomingCall) => void;
-  /** What is done with an offer of the peer; absent: answered. */
+  /** Handles call events. By default, the peer's offers are answered. */
   readonly onEvent?: (event: CallEvent, call: SipCall) => void;
 }
 
@@ -100,7 +100,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
     agent,
     note,
     incoming() {
-      if (incoming === null) throw new Error('nobody called');
+      if (incoming === null) throw new Error('no incoming call');
       return incoming;
     },
     to: (atMs) => clock.runTo(atMs),
@@ -118,7 +118,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
     reply: (request, status, parts) => scene.send(replyText(request, status, parts)),
     heard(start) {
       const text = heard.findLast((each) => brief(each).startsWith(start));
-      if (text === undefined) throw new Error(`never heard: ${start}`);
+      if (text === undefined) throw new Error(`the stack never sent: ${start}`);
       return text;
     },
     onHeard: () => {},
@@ -133,7 +133,7 @@ export async function createScene({ agent: agentOver, stack, onInvite, onEvent }
   return scene;
 }
 
-/** A peer that answers: each request by the first status list whose brief start fits. */
+/** Returns a peer handler that responds to each request with the statuses of the first matching prefix. */
 export const answering =
   (scene: Scene, answers: Readonly<Record<string, readonly number[]>>, parts: ReplyParts = {}) =>
   (text: string): void => {
@@ -144,13 +144,13 @@ export const answering =
     }
   };
 
-/** The peer's request within the dialog of our last call in. */
+/** Returns the fields of a peer request within the dialog of the most recent incoming call. */
 export const within = (scene: Scene, cseq: number, answer = '200 INVITE'): RequestParts => ({
   cseq,
   toTag: tagIn(scene.heard(answer), 'To'),
 });
 
-/** A story on a scene of its own. */
+/** Wraps a script so that it runs on a fresh scene. */
 export const scene =
   (tell: (scene: Scene) => void, init: SceneInit = {}): Story =>
   async () => {
@@ -159,10 +159,10 @@ export const scene =
     return made.end();
   };
 
-/** What makes a 200 one that answers a call. */
+/** The headers and body of a 200 that answers a call. */
 export const answer = { headers: ['Contact: <sip:peer@10.0.0.2>'], body: SDP };
 
-/** The called peer's BYE in the dialog of our INVITE. */
+/** Returns the callee's BYE for the dialog of our INVITE. */
 export function peerByeTo(invite: string, cseq = 1): string {
   const [, fromTag = '', callId = ''] = /From: .*;tag=(\S+)\r\n[\s\S]*Call-ID: (\S+)/.exec(invite) ?? [];
   return peerRequest('BYE', { callId, cseq, fromTag: 'peer', toTag: fromTag });

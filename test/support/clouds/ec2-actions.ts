@@ -1,6 +1,6 @@
-// The actions of the made-up EC2, each a function of a region and its input. Answers and error codes are those of the
-// EC2 API reference; parameters that an action does not know are refused, so that a misspelt one cannot pass unnoticed.
-// Launching is in ec2-launch.ts.
+// The actions of the mock EC2, each a function of a region and its input. Responses and error codes follow the EC2 API
+// reference. Unknown parameters are rejected, so that a misspelling fails the test. RunInstances is implemented in
+// ec2-launch.ts.
 
 import { launch, templateData } from './ec2-launch.ts';
 import { DEFAULT_VPC, type FakeInstance, hasFilters, MACHINE_TYPES, pageOf, type Region, tagsFor, wireTags } from './ec2-region.ts';
@@ -43,7 +43,7 @@ function describeInstances(region: Region, input: Input): Input {
 function terminateInstances(region: Region, input: Input): Input {
   const ids = texts(input, 'InstanceId');
   if (ids.length === 0) throw new Ec2Error('MissingParameter', 'The request must contain the parameter InstanceId');
-  // All or none: one unknown id and nothing is ended.
+  // The action is atomic: if one ID is unknown, no instance is terminated.
   const named = ids.map((id) => region.known(id));
   for (const instance of named) region.end(instance);
   return { instancesSet: named.map(({ id }) => ({ instanceId: id })) };
@@ -223,7 +223,7 @@ function describeAttributes(region: Region, input: Input): Input {
   return { accountAttributeSet: attributes };
 }
 
-/** Two zones, two changes a day; a page at a time. The first of a type is the dearer. */
+/** Returns two prices per instance type, the higher one first, with pagination. */
 function describeSpotPrices(region: Region, input: Input): Input {
   if (Number.isNaN(Date.parse(text(input, 'StartTime')))) throw new Ec2Error('InvalidParameterValue', 'StartTime');
   const rows = texts(input, 'InstanceType').flatMap((instanceType) =>
@@ -239,7 +239,7 @@ function describeSpotPrices(region: Region, input: Input): Input {
   return { spotPriceHistorySet: rows.slice(from, from + size), nextToken: from + size < rows.length ? String(from + size) : '' };
 }
 
-/** By name: what it may be given besides Action, Version and DryRun, and what it does. */
+/** The actions by name, with their handlers and the parameters allowed besides Action, Version and DryRun. */
 export const ACTIONS: Readonly<Record<string, { parameters: readonly string[]; run: Action; isMaking?: boolean }>> = {
   RunInstances: {
     parameters: [
@@ -285,5 +285,5 @@ export const ACTIONS: Readonly<Record<string, { parameters: readonly string[]; r
   DescribeAccountAttributes: { parameters: ['AttributeName'], run: describeAttributes },
 };
 
-/** Used by checks of what was really launched. */
+/** Returns the metadata options that an instance was launched with. */
 export const metadataOf = ({ request }: FakeInstance): Input => part(request, 'MetadataOptions');

@@ -1,7 +1,6 @@
-// An EC2 whose instances are machines that boot: the made-up one answers, and behind each instance is a container with
-// the user data that came with the order. An instance that powers off is gone, as `terminate` at shutdown has it; one
-// that is terminated loses its power. Its clock runs by itself here, faster than ours: EC2 takes half a minute to forget
-// an instance, and nobody learns anything from waiting for it.
+// A mock EC2 whose instances really boot: each is backed by a container that runs the user data of the launch request.
+// Powering off terminates the instance, as with the `terminate` shutdown behavior, and terminating it kills the
+// container. The mock's clock runs faster than real time, to skip the half minute that EC2 takes to remove an instance.
 
 import { wallNowMs } from '../../../node/adapters/clock.ts';
 import type { BootLab, Machine } from '../../../tools/lab/boot/machines.ts';
@@ -17,7 +16,7 @@ const TIMES_FASTER = 4;
 export interface BootedEc2 {
   readonly fake: FakeEc2;
   readonly account: Region;
-  /** For `launch`. */
+  /** Environment variables for the `launch` command. */
   readonly environment: Readonly<Record<string, string>>;
   readonly machines: ReadonlyMap<string, Machine>;
   close(): Promise<void>;

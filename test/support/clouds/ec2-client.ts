@@ -1,7 +1,6 @@
-// A small client of EC2's query API, written from its documentation and not from the vendor's library: tests can talk
-// to the made-up EC2 where that library is not installed, and its answers are read by a second pair of eyes. Its
-// signature has the form and not the value. Errors have the vendor's code as their name, as the vendor's library does
-// it.
+// A minimal client for the EC2 Query API, written from its documentation. It lets tests use the mock EC2 without the
+// AWS SDK, and provides an independent parser for the mock's responses. Its signature is well-formed but not valid. As
+// in the SDK, an error's name is the AWS error code.
 
 import type { OnVendorTime, SendToEc2 } from '../../../bootstrap/clouds/aws/shapes.ts';
 
@@ -12,7 +11,7 @@ export interface ClientInit {
   readonly onVendorTime?: OnVendorTime;
 }
 
-/** Lists whose names on the wire are not those of the API. */
+/** Members whose wire names differ from their API names. */
 const SENT: Readonly<Record<string, string>> = {
   InstanceIds: 'InstanceId',
   Filters: 'Filter',
@@ -87,7 +86,7 @@ function flatten(form: URLSearchParams, prefix: string, value: unknown): void {
   for (const [key, each] of Object.entries(value)) flatten(form, `${prefix === '' ? '' : `${prefix}.`}${SENT[key] ?? key}`, each);
 }
 
-/** The children of the outermost tag. */
+/** Parses the children of the root element. */
 function readXml(xml: string): unknown {
   const tokens = xml.match(/<[^>]+>|[^<]+/g) ?? [];
   let at = tokens.findIndex((token) => /^<[A-Z]/.test(token)) + 1;
@@ -103,7 +102,7 @@ function readXml(xml: string): unknown {
       const tag = token.slice(1, -1).split(' ')[0] as string;
       const value = read();
       if (tag === 'item') items.push(value);
-      // An empty list and an empty text look the same on the wire; the names of lists are known.
+      // An empty list and an empty string look the same on the wire, so lists are recognized by name.
       else fields[READ[tag] ?? tag[0]?.toUpperCase() + tag.slice(1)] = value === '' && /Set$|Info$/.test(tag) ? [] : value;
     }
     if (items.length > 0) return items;

@@ -1,6 +1,6 @@
-// A lab over the made-up EC2 for the suites of test/compliance: waiting moves the vendor's clock and not a real one.
-// The cloud talks to it through the vendor's own library, or through the small client of ec2-client.ts where that is
-// not installed.
+// Harness around the mock EC2 for the suites in test/compliance. Sleeping advances the mock's clock instead of real
+// time. The adapter connects through the AWS SDK, or through the minimal client in ec2-client.ts if the SDK is not
+// installed.
 
 import { createRequire } from 'node:module';
 import type { Cloud, CloudComponents } from '../../../bootstrap/cloud.ts';
@@ -18,7 +18,7 @@ export const LAB_TYPE = 'c7i.large';
 const LOOK_MS = 2_000;
 const LOOKS_MAX = 300;
 
-/** The vendor's library is a dependency of the program; where it is not installed the tests say so in their titles. */
+/** True if the AWS SDK is installed. Otherwise, test titles note its absence. */
 export const hasLibrary = ((): boolean => {
   try {
     return createRequire(import.meta.url).resolve('@aws-sdk/client-ec2') !== '';
@@ -34,7 +34,7 @@ export interface Ec2Lab extends FaultyCloudLab {
 
 type Variables = Readonly<Record<string, string>>;
 
-/** `more`: further variables of the environment. */
+/** `more` contains additional environment variables. */
 export function componentsOf(fake: FakeEc2, more: Variables = {}): CloudComponents {
   const values: Variables = {
     AWS_ENDPOINT_URL_EC2: fake.url,
@@ -48,7 +48,8 @@ export function componentsOf(fake: FakeEc2, more: Variables = {}): CloudComponen
     wallNowMs: () => fake.nowMs(),
     async sleep(ms, signal) {
       signal?.throwIfAborted();
-      // A launcher that is dead does not wait: the next one may come before EC2 shows what this one made.
+      // A dead launcher does not advance the clock, so the next one may start before EC2 shows the resources that it
+      // created.
       if (!fake.isCut()) fake.advance(ms);
       await new Promise((resume) => setImmediate(resume));
       signal?.throwIfAborted();
@@ -62,7 +63,7 @@ export async function openCloud(fake: FakeEc2, client: Client, more: Variables =
   const { environment } = components;
   if (client === 'small') {
     const [extras, subnetIds] = [extrasFrom(environment), subnetIdsFrom(environment)];
-    if ('code' in extras || 'code' in subnetIds) throw new Error('the variables cannot be read');
+    if ('code' in extras || 'code' in subnetIds) throw new Error('invalid environment variables');
     const keyId = environment('AWS_ACCESS_KEY_ID') ?? '';
     return createAwsCloud({
       ...components,
@@ -93,7 +94,7 @@ export async function openEc2Lab(client: Client): Promise<Ec2Lab> {
         if (await predicate()) return;
         fake.advance(LOOK_MS);
       }
-      throw new Error(`not so after ${LOOKS_MAX} looks: ${account.leftovers().join(' ')}`);
+      throw new Error(`condition not met after ${LOOKS_MAX} polls: ${account.leftovers().join(' ')}`);
     },
     cutAfter: (calls) => fake.cutAfter(calls),
     mend: () => fake.mend(),

@@ -1,15 +1,14 @@
-// What a torture case is: the section and label of RFC 4475 it stands for, bytes of our own wording that exercise the
-// same, and the treatment expected. The three files beside this one hold the 49 cases; test/unit/sip-torture.test.ts
-// runs them and looks closer at most.
+// Defines a torture test case: its RFC 4475 section and label, a message of our own that exercises the same feature,
+// and the expected treatment. The three sibling files contain the 49 cases, which test/unit/sip-torture.test.ts runs.
 
 import type { SipParseFailure } from '../../../node/wire/sip/message.ts';
 
 export type Treatment =
-  /** A message, and nothing for an endpoint to refuse. */
+  /** The message parses, and an endpoint accepts it. */
   | { readonly kind: 'accepted' }
-  /** No message: answered with this, or dropped (null). */
+  /** Parsing fails. The message gets this response status, or is dropped if it is null. */
   | { readonly kind: 'failed'; readonly as: SipParseFailure['kind']; readonly answer: number | null }
-  /** A message that a server in this role refuses. */
+  /** The message parses, but a server in this role rejects it. */
   | { readonly kind: 'refused'; readonly by: 'endpoint' | 'registrar'; readonly status: number };
 
 export interface TortureCase {
@@ -24,7 +23,7 @@ export const accepted: Treatment = { kind: 'accepted' };
 export const failed = (as: SipParseFailure['kind'], answer: number | null): Treatment => ({ kind: 'failed', as, answer });
 export const refused = (status: number, by: 'endpoint' | 'registrar' = 'endpoint'): Treatment => ({ kind: 'refused', by, status });
 
-/** Lines end with CRLF, the head with an empty line; the body follows as it is. */
+/** Joins the lines with CRLF, then appends an empty line and the unmodified body. */
 export const wire = (lines: readonly string[], body = ''): Buffer => Buffer.from(`${lines.join('\r\n')}\r\n\r\n${body}`, 'utf8');
 
 export const offer = [

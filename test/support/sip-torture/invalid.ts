@@ -1,10 +1,9 @@
-// RFC 4475, 3.1.2: syntax that is wrong, and what is owed for it. Where the RFC lets a receiver choose, the treatment
-// is this program's choice: it is strict where being liberal would mean guessing, and liberal where nothing depends on
-// the fault.
+// Invalid messages from RFC 4475, section 3.1.2, and their expected treatment. Where the RFC allows a choice, the
+// parser is strict if accepting would require guessing, and liberal if the error has no effect.
 
 import { accepted, failed, offer, offerLength, refused, type TortureCase, wire } from './case.ts';
 
-/** A well-formed OPTIONS, some lines of which are replaced: `{ to: 'To: ...' }`. */
+/** Overrides for the lines of a well-formed OPTIONS request, for example `{ to: 'To: ...' }`. */
 interface Lines {
   start: string;
   via: string;
@@ -123,12 +122,12 @@ const bigcode = wire([
 ]);
 
 const rows = [
-  ['badinv01', 'separators with nothing between', badinv01, failed('via', 400)],
+  ['badinv01', 'empty separators', badinv01, failed('via', 400)],
   ['clerr', 'a Content-Length beyond the end', clerr, failed('content-length', 400)],
   ['ncl', 'a negative Content-Length', ncl, failed('content-length', 400)],
-  ['scalar02', 'numbers too large in a request', scalar02, failed('cseq', 400)],
-  ['scalarlg', 'numbers too large in a response', scalarlg, failed('cseq', null)],
-  ['quotbal', 'a quote that is never closed', quotbal, failed('address', 400)],
+  ['scalar02', 'out-of-range numbers in a request', scalar02, failed('cseq', 400)],
+  ['scalarlg', 'out-of-range numbers in a response', scalarlg, failed('cseq', null)],
+  ['quotbal', 'an unterminated quoted string', quotbal, failed('address', 400)],
   ['ltgtruri', 'a Request-URI in angle brackets', ltgtruri, failed('uri', 400)],
   ['lwsruri', 'a space in the Request-URI', lwsruri, failed('uri', 400)],
   ['lwsstart', 'two spaces between the parts of the start line', lwsstart, failed('uri', 400)],
@@ -138,9 +137,9 @@ const rows = [
   ['regbadct', 'a Contact that needs angle brackets', regbadct, refused(400, 'registrar')],
   ['badaspec', 'spaces in angle brackets', badaspec, refused(400)],
   ['baddn', 'a comma in an unquoted display name', baddn, refused(400)],
-  ['badvers', 'a version that does not exist', badvers, failed('version', 505)],
-  ['mismatch01', 'a CSeq of another known method', mismatch01, failed('cseq', 400)],
-  ['mismatch02', 'a CSeq of another method than an unknown one', mismatch02, failed('cseq', 400)],
+  ['badvers', 'an unknown protocol version', badvers, failed('version', 505)],
+  ['mismatch01', 'a CSeq method mismatch', mismatch01, failed('cseq', 400)],
+  ['mismatch02', 'a CSeq method mismatch with an unknown method', mismatch02, failed('cseq', 400)],
   ['bigcode', 'a status code that overflows', bigcode, failed('start-line', null)],
 ] as const;
 

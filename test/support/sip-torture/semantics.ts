@@ -1,5 +1,5 @@
-// RFC 4475, 3.2 to 3.4: messages whose syntax is right, or right once, and that a transaction or an application has to
-// think about.
+// Messages from RFC 4475, sections 3.2 to 3.4. They are syntactically valid, at least under RFC 2543, and test
+// transaction and application semantics.
 
 import { accepted, failed, offer, offerLength, refused, type TortureCase, wire } from './case.ts';
 
@@ -148,24 +148,24 @@ const require420 = ['Require: pruning, grafting', 'Proxy-Require: hedge, fence']
 const opaque = 'NoSuchFruit:entirely-opaque';
 
 const rows = [
-  ['3.2.1', 'badbranch', 'the magic cookie alone for a branch', badbranch, accepted],
+  ['3.2.1', 'badbranch', 'a branch that consists only of the magic cookie', badbranch, accepted],
   ['3.3.1', 'insuf', 'no Call-ID, From or To', insuf, failed('missing-header', 400)],
-  ['3.3.2', 'unkscm', 'a Request-URI of no known scheme', request('unkscm', 'OPTIONS', opaque), refused(416)],
+  ['3.3.2', 'unkscm', 'a Request-URI with an unknown scheme', request('unkscm', 'OPTIONS', opaque), refused(416)],
   [
     '3.3.3',
     'novelsc',
-    'a Request-URI of a known scheme that is not for SIP',
+    'a Request-URI with a known scheme other than SIP',
     request('novelsc', 'OPTIONS', 'soap.beep://203.0.113.20:605'),
     refused(416),
   ],
-  ['3.3.4', 'unksm2', 'addresses that are no SIP URIs', unksm2, refused(400, 'registrar')],
+  ['3.3.4', 'unksm2', 'addresses that are not SIP URIs', unksm2, refused(400, 'registrar')],
   ['3.3.5', 'bext01', 'Require and Proxy-Require of unknown extensions', request('bext01', 'OPTIONS', basket, ...require420), refused(420)],
   ['3.3.6', 'invut', 'a body of an unknown type', invut, refused(415)],
   ['3.3.7', 'regaut01', 'an Authorization of an unknown scheme', register('regaut01', 'Authorization: Handshake grip="firm"'), accepted],
-  ['3.3.8', 'multi01', 'two of what there is one of', multi01, failed('duplicate-header', 400)],
-  ['3.3.9', 'mcl01', 'two lengths', mcl01, failed('duplicate-header', 400)],
+  ['3.3.8', 'multi01', 'multiple values in single-value headers', multi01, failed('duplicate-header', 400)],
+  ['3.3.9', 'mcl01', 'multiple Content-Length values', mcl01, failed('duplicate-header', 400)],
   ['3.3.10', 'bcast', 'a second Via with the broadcast address in a response', bcast, accepted],
-  ['3.3.11', 'zeromf', 'no hops left', zeromf, accepted],
+  ['3.3.11', 'zeromf', 'Max-Forwards of zero', zeromf, accepted],
   [
     '3.3.12',
     'cparam01',
@@ -188,7 +188,7 @@ const rows = [
     accepted,
   ],
   ['3.3.15', 'sdp01', 'an Accept without any session description', sdp01, refused(406)],
-  ['3.4.1', 'inv2543', 'an INVITE of RFC 2543', inv2543, accepted],
+  ['3.4.1', 'inv2543', 'an RFC 2543 INVITE', inv2543, accepted],
 ] as const;
 
 export const semanticCases: readonly TortureCase[] = rows.map(([section, label, exercises, bytes, treatment]) => ({

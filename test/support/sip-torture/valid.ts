@@ -1,4 +1,4 @@
-// RFC 4475, 3.1.1: syntax that looks wrong and is right. Names, hosts and numbers are ours.
+// Valid but unusual messages from RFC 4475, section 3.1.1, with our own names, hosts and numbers.
 
 import { accepted, offer, offerLength, refused, type TortureCase, wire } from './case.ts';
 
@@ -179,7 +179,7 @@ const transports = wire([
   'l: 0',
 ]);
 
-/** Two parts, the second with bytes of every value, CRLFCRLF and NUL among them. */
+/** Two parts. The second contains every byte value, including NUL and CRLFCRLF. */
 export const binaryBody = Buffer.concat([
   Buffer.from('--seam\r\nContent-Type: text/plain\r\n\r\nstitched\r\n--seam\r\nContent-Type: application/octet-stream\r\n\r\n'),
   Buffer.from([0, 13, 10, 13, 10, 0]),
@@ -225,18 +225,18 @@ const noreason = wire([
 ]);
 
 const rows = [
-  ['wsinv', 'white space, folds and leading zeros wherever they may be', wsinv, accepted],
+  ['wsinv', 'whitespace, line folding and leading zeros wherever allowed', wsinv, accepted],
   ['intmeth', 'every character that a method, URI, display name and Call-ID may have', intmeth, refused(501)],
   ['esc01', 'escapes in URIs', esc01, accepted],
   ['escnull', 'escaped NULs in URIs', escnull, accepted],
-  ['esc02', 'percent signs that escape nothing', esc02, refused(501)],
+  ['esc02', 'percent signs that are not escapes', esc02, refused(501)],
   ['lwsdisp', 'no space between a display name and <', lwsdisp, accepted],
   ['longreq', 'very long values', longreq, accepted],
-  ['dblreq', 'another request behind the end, in one datagram', dblreq, accepted],
+  ['dblreq', 'a trailing second request in one datagram', dblreq, accepted],
   ['semiuri', 'semicolons in the user part', semiuri, accepted],
   ['transports', 'known and unknown transports in Via', transports, accepted],
   ['mpart01', 'a multipart body with NULs', mpart01, accepted],
-  ['unreason', 'a reason phrase of odd characters', unreason, accepted],
+  ['unreason', 'a reason phrase with unusual characters', unreason, accepted],
   ['noreason', 'an empty reason phrase', noreason, accepted],
 ] as const;
 
