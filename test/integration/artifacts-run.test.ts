@@ -1,6 +1,6 @@
-// Runs of real processes that leave their evidence in a store: everything of everybody is there and the manifest says
-// so, a node killed with -9 has left what it had sent and is named with what is missing, S3 works like a folder, a
-// store that does not work is told before anything starts, and who names no bucket never reads the S3 client.
+// Tests runs of real processes that upload their artifacts to a store. The manifest lists the files of every node and
+// names the gaps left by a node that was killed with SIGKILL. S3 behaves like a folder, an unusable store is reported
+// before anything starts, and the S3 client is loaded only for a bucket.
 
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -37,7 +37,7 @@ const manifestOf = (store: string): ArtifactManifest => {
   const [run = ''] = readdirSync(store).filter((name) => !name.startsWith('.'));
   return JSON.parse(readFileSync(join(store, run, 'artifacts.json'), 'utf8')) as ArtifactManifest;
 };
-/** A source as it lies in the folder, unpacked. */
+/** Returns the decompressed content of a source file in the store. */
 function textOf(store: string, node: string, source: string): string {
   const { runId, nodes } = manifestOf(store);
   const own = (nodes[node]?.segments ?? []).filter((segment) => segment.source === source);
@@ -46,7 +46,7 @@ function textOf(store: string, node: string, source: string): string {
 }
 
 describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
-  it('has everything of everybody there, and says that nothing is missing', async () => {
+  it('stores the artifacts of every node and reports no gaps', async () => {
     const store = join(kit.folder, 'whole-store');
     const ran = await kit.run('run', kit.scenario('kept', { holdS: 3 }), '--nodes', '2', '--json', '--artifacts', 'dir:whole-store');
     expectPassed(ran.code, ran.out(), ran.err());
@@ -77,16 +77,16 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     expect(kit.processes()).toEqual([]);
   });
 
-  it('names the node that was killed and what of it is missing, and has what it had sent', async () => {
+  it('reports the gaps of a killed node and keeps what it had uploaded', async () => {
     const store = join(kit.folder, 'killed-store');
     const flags = ['--nodes', '2', '--json', '--artifacts', 'dir:killed-store', '--artifacts-every', '1s'];
     // Half of the load is missing for about three seconds, which must stay below a tenth of the planned load.
     const ran = kit.start('run', kit.scenario('killed', { holdS: 30 }), ...flags);
-    await until('there is a run folder', () => ran.err().includes('forming'), PATIENCE_MS);
+    await until('the run folder exists', () => ran.err().includes('forming'), PATIENCE_MS);
     const folder = kit.runFolder();
-    const status = await kit.untilStatus(seedFolder(folder), 'the load is on', ({ board }) => board.endpointsActive === 12, true);
+    const status = await kit.untilStatus(seedFolder(folder), 'the load is running', ({ board }) => board.endpointsActive === 12, true);
     const victim = status.nodes.find(({ name }) => name === 'node-2')?.node ?? '';
-    await until('it has sent windows and a list', () => {
+    await until('the node has uploaded windows and a file list', () => {
       const [run = ''] = existsSync(store) ? readdirSync(store).filter((name) => !name.startsWith('.')) : [];
       const own = join(store, run, victim);
       return existsSync(join(own, 'files.json')) && readFileSync(join(own, 'files.json'), 'utf8').includes('own-windows.bin');
@@ -101,10 +101,10 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     const said = summary.verdict.reasons.find(({ code }) => code === 'artifacts-missing');
     expect(said).toMatchObject({ level: 'note', message: expect.stringContaining('node-2') });
     expect(textOf(store, victim, 'own-windows.bin').length).toBeGreaterThan(100);
-    expect(readFileSync(join(folder, 'summary.txt'), 'utf8')).toContain('was not its final one');
+    expect(readFileSync(join(folder, 'summary.txt'), 'utf8')).toContain('final file list was not uploaded');
   });
 
-  /** A seed and two nodes as processes of their own, under load; each with a list of its files in the store. */
+  /** Starts a seed and two nodes as separate processes, and waits until load runs and each has uploaded a file list. */
   async function separate(name: string, holdS: number, ...more: string[]) {
     const store = join(kit.folder, `${name}-store`);
     const flags = ['--listen', '/ip4/127.0.0.1/tcp/0', '--artifacts', `dir:${store}`, '--artifacts-every', '1s'];
@@ -118,66 +118,60 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     const joined = [joinAs('n1'), joinAs('n2')];
     const status = await kit.untilStatus(
       data('n1'),
-      'the load is on',
+      'the load is running',
       ({ phase, sinceT0Ms }) => phase === 'running' && (sinceT0Ms ?? 0) > 1500,
     );
     const ids = status.nodes.map(({ node }) => node);
-    await until('all have sent a list', () =>
+    await until('all nodes have uploaded a file list', () =>
       ids.every((node) => readdirSync(store, { recursive: true }).some((path) => String(path).endsWith(`${node}/files.json`))),
     );
     return { seed, joined, store, data, status, joinAs };
   }
 
-  it.skipIf(long.isMissing)(
-    long.title('goes on where a node was killed that comes back with its folder: then nothing is missing'),
-    async () => {
-      const { seed, joined, store, data, status, joinAs } = await separate('back', 25);
-      const victim = status.nodes.find(({ name }) => name === 'n2')?.node ?? '';
-      joined[1]?.child.kill('SIGKILL');
-      await kit.untilStatus(data('n1'), 'it is counted out', ({ nodes }) => nodes.some(({ state }) => state === 'lost'), true);
-      const again = joinAs('n2');
-      for (const code of await Promise.all([seed.ended, joined[0]?.ended, again.ended])) expectLoadMissing(code, seed.out(), seed.err());
-      const summary = JSON.parse(seed.out().split('\n').slice(1).join('\n')) as Summary;
-      expect(summary.artifacts).toMatchObject({ gaps: [], problem: null });
-      // Of both lives, in one piece.
-      const log = textOf(store, victim, 'node.log');
-      expect(log.match(/"leaving"/g)).toHaveLength(1);
-      expect(
-        new Set(
-          log
-            .trim()
-            .split('\n')
-            .map((line) => (JSON.parse(line) as { pid: number }).pid),
-        ).size,
-      ).toBe(2);
-      expect(log).toBe(readFileSync(join(data('n2'), 'node.log'), 'utf8').slice(0, log.length));
-    },
-  );
+  it.skipIf(long.isMissing)(long.title('has no gaps when a killed node restarts with its data folder'), async () => {
+    const { seed, joined, store, data, status, joinAs } = await separate('back', 25);
+    const victim = status.nodes.find(({ name }) => name === 'n2')?.node ?? '';
+    joined[1]?.child.kill('SIGKILL');
+    await kit.untilStatus(data('n1'), 'the node is marked as lost', ({ nodes }) => nodes.some(({ state }) => state === 'lost'), true);
+    const again = joinAs('n2');
+    for (const code of await Promise.all([seed.ended, joined[0]?.ended, again.ended])) expectLoadMissing(code, seed.out(), seed.err());
+    const summary = JSON.parse(seed.out().split('\n').slice(1).join('\n')) as Summary;
+    expect(summary.artifacts).toMatchObject({ gaps: [], problem: null });
+    // The log covers both processes without a gap.
+    const log = textOf(store, victim, 'node.log');
+    expect(log.match(/"leaving"/g)).toHaveLength(1);
+    expect(
+      new Set(
+        log
+          .trim()
+          .split('\n')
+          .map((line) => (JSON.parse(line) as { pid: number }).pid),
+      ).size,
+    ).toBe(2);
+    expect(log).toBe(readFileSync(join(data('n2'), 'node.log'), 'utf8').slice(0, log.length));
+  });
 
-  it.skipIf(long.isMissing)(
-    long.title('has a manifest also when the coordinator was killed: whoever writes the report writes it'),
-    async () => {
-      const { seed, joined, store, status, data } = await separate('heir', 60);
-      const coordinator = status.nodes.find(({ node }) => node === status.coordinator)?.name ?? '';
-      const started = Object.entries({ seed, n1: joined[0], n2: joined[1] });
-      started.find(([name]) => name === coordinator)?.[1]?.child.kill('SIGKILL');
-      const left = started.filter(([name]) => name !== coordinator);
-      expect(await Promise.all(left.map(([, ran]) => ran?.ended))).toEqual([112, 112]);
-      // The successor's last act: a swarm that ends itself still says what it measured.
-      const places = left.flatMap(([name]) => [join(data(name), 'report', 'summary.json'), join(data(name), 'summary.json')]);
-      const reports = places.filter((path) => existsSync(path)).map((path) => JSON.parse(readFileSync(path, 'utf8')) as Summary);
-      expect(reports.length).toBeGreaterThan(0);
-      for (const summary of reports) expect(summary).toMatchObject({ verdict: { exitCode: 112 }, run: { end: 'coordinator-lost' } });
-      const { gaps } = manifestOf(store);
-      expect(gaps.map(({ kind, node }) => [kind, node])).toEqual([['not-final', status.coordinator]]);
-      const far = summaryOf(await kit.run('report', `dir:${store}`, '--json'));
-      expect(far.integrity.windows).toBeGreaterThan(0);
-      expect(far.run.end).toBe('coordinator-lost');
-      expect(far.artifacts?.gaps.map(({ name }) => name)).toEqual([coordinator]);
-    },
-  );
+  it.skipIf(long.isMissing)(long.title('has a manifest from the reporting node when the coordinator was killed'), async () => {
+    const { seed, joined, store, status, data } = await separate('heir', 60);
+    const coordinator = status.nodes.find(({ node }) => node === status.coordinator)?.name ?? '';
+    const started = Object.entries({ seed, n1: joined[0], n2: joined[1] });
+    started.find(([name]) => name === coordinator)?.[1]?.child.kill('SIGKILL');
+    const left = started.filter(([name]) => name !== coordinator);
+    expect(await Promise.all(left.map(([, ran]) => ran?.ended))).toEqual([112, 112]);
+    // The successor writes a report even when the swarm terminates itself.
+    const places = left.flatMap(([name]) => [join(data(name), 'report', 'summary.json'), join(data(name), 'summary.json')]);
+    const reports = places.filter((path) => existsSync(path)).map((path) => JSON.parse(readFileSync(path, 'utf8')) as Summary);
+    expect(reports.length).toBeGreaterThan(0);
+    for (const summary of reports) expect(summary).toMatchObject({ verdict: { exitCode: 112 }, run: { end: 'coordinator-lost' } });
+    const { gaps } = manifestOf(store);
+    expect(gaps.map(({ kind, node }) => [kind, node])).toEqual([['not-final', status.coordinator]]);
+    const far = summaryOf(await kit.run('report', `dir:${store}`, '--json'));
+    expect(far.integrity.windows).toBeGreaterThan(0);
+    expect(far.run.end).toBe('coordinator-lost');
+    expect(far.artifacts?.gaps.map(({ name }) => name)).toEqual([coordinator]);
+  });
 
-  it('is reported from the store alone, and from what its nodes kept of themselves when the coordinator left nothing', async () => {
+  it('builds a report from the store alone, using the windows of the nodes if the coordinator left none', async () => {
     const store = join(kit.folder, 'whole-store');
     const { runId, nodes } = manifestOf(store);
     const folder = readdirSync(join(kit.folder, 'runs')).find((name) => name.endsWith('kept')) ?? '';
@@ -199,7 +193,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     expect(other.err()).toContain(runId);
   });
 
-  it('finds it all in a bucket as well', async () => {
+  it('stores all artifacts in an S3 bucket', async () => {
     const address = `s3://${lab.bucket}/some/prefix`;
     const ran = await kit.run('run', kit.scenario('bucket', { holdS: 2 }), '--nodes', '2', '--json', '--artifacts', address);
     expectPassed(ran.code, ran.out(), ran.err());
@@ -208,48 +202,37 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     const store: ArtifactStore = lab.open();
     const keys = given(await store.list(`${summary.run.runId}/`, '', never)).items.map(({ key }) => key);
     expect(keys).toContain(`${summary.run.runId}/artifacts.json`);
-    // Lists and the manifest are not among the files.
+    // The file count excludes the file lists and the manifest.
     expect(keys).toHaveLength((summary.artifacts?.files ?? 0) + 3 + 1);
     const far = summaryOf(await kit.run('report', address, '--json'));
     expect(far.artifacts).toEqual(summary.artifacts);
     expect(far.load).toEqual(summary.load);
   });
 
-  it.skipIf(long.isMissing)(
-    long.title('is left by Ctrl-C twice when the store hangs at the end, with verdict and what is known'),
-    async () => {
-      const proxy = await startFaultProxy(lab.url);
-      // The check at the start gets through: it is the only one with such a name.
-      proxy.choose = ({ method, url }) => (method === 'PUT' && !url.includes('quilt-probe') ? { kind: 'silence' } : null);
-      kit.environment.AWS_ENDPOINT_URL_S3 = proxy.url;
-      const ran = kit.start(
-        'run',
-        kit.scenario('hangs', { holdS: 1 }),
-        '--nodes',
-        '1',
-        '--json',
-        '--artifacts',
-        `s3://${lab.bucket}/hangs`,
-      );
-      await until('it says what it waits for', () => ran.err().includes('Ctrl-C twice leaves the rest'), PATIENCE_MS);
-      expect(ran.err()).toContain('this node still sends');
-      ran.child.kill('SIGINT');
-      await until('the first is heard', () => ran.err().includes('again to skip the rest'));
-      ran.child.kill('SIGINT');
-      expectPassed(await ran.ended, ran.out(), ran.err());
-      await proxy.close();
-      const summary = summaryOf(ran);
-      expect(summary.verdict.reasons.map(({ code }) => code)).toContain('artifacts-missing');
-      expect(kit.processes()).toEqual([]);
-    },
-  );
+  it.skipIf(long.isMissing)(long.title('skips a hanging upload on the second Ctrl-C and still reports the verdict'), async () => {
+    const proxy = await startFaultProxy(lab.url);
+    // Lets the initial probe pass, which is the only request with this name.
+    proxy.choose = ({ method, url }) => (method === 'PUT' && !url.includes('quilt-probe') ? { kind: 'silence' } : null);
+    kit.environment.AWS_ENDPOINT_URL_S3 = proxy.url;
+    const ran = kit.start('run', kit.scenario('hangs', { holdS: 1 }), '--nodes', '1', '--json', '--artifacts', `s3://${lab.bucket}/hangs`);
+    await until('the pending upload is reported', () => ran.err().includes('Ctrl-C twice to skip the rest'), PATIENCE_MS);
+    expect(ran.err()).toContain('this node is still uploading');
+    ran.child.kill('SIGINT');
+    await until('the first Ctrl-C is handled', () => ran.err().includes('again to skip the rest'));
+    ran.child.kill('SIGINT');
+    expectPassed(await ran.ended, ran.out(), ran.err());
+    await proxy.close();
+    const summary = summaryOf(ran);
+    expect(summary.verdict.reasons.map(({ code }) => code)).toContain('artifacts-missing');
+    expect(kit.processes()).toEqual([]);
+  });
 
   it.each([
-    ['a bucket that is not there', ['run', 'kept.yaml', '--artifacts', 's3://nobody-made-this'], 'make the bucket'],
-    ['a folder that cannot be made', ['doctor', '--artifacts', 'dir:/proc/nowhere/store'], 'cannot be made'],
-    ['what is no store', ['seed', '--artifacts', 'ftp://x'], 's3://BUCKET/PREFIX'],
-    ['a folder here for machines elsewhere', ['launch', 'kept.yaml', '--on', 'ssh:r:t=1', '--host', 'h', '--artifacts', 'dir:x'], 's3://'],
-  ])('tells %s before anything starts', async (_what, args, said) => {
+    ['a missing bucket', ['run', 'kept.yaml', '--artifacts', 's3://nobody-made-this'], 'create the bucket'],
+    ['a folder that cannot be created', ['doctor', '--artifacts', 'dir:/proc/nowhere/store'], 'cannot create the artifact store'],
+    ['an invalid store URL', ['seed', '--artifacts', 'ftp://x'], 's3://BUCKET/PREFIX'],
+    ['a local folder for remote machines', ['launch', 'kept.yaml', '--on', 'ssh:r:t=1', '--host', 'h', '--artifacts', 'dir:x'], 's3://'],
+  ])('rejects %s before anything starts', async (_what, args, said) => {
     kit.environment.AWS_ENDPOINT_URL_S3 = lab.url;
     kit.environment.QUILT_SSH_HOSTS = join(kit.folder, 'hosts.yaml');
     writeFileSync(kit.environment.QUILT_SSH_HOSTS, 'r: [{ host: 10.0.0.5, user: load, cores: 8 }]\n');
@@ -260,7 +243,7 @@ describe('a run with an artifact store', { timeout: PATIENCE_MS * 2 }, () => {
     expect(kit.processes()).toEqual([]);
   });
 
-  it.skipIf(long.isMissing)(long.title('reads the S3 client only for a bucket'), async () => {
+  it.skipIf(long.isMissing)(long.title('loads the S3 client only for a bucket'), async () => {
     const { dist } = kit;
     const chunks = readdirSync(dist).filter((name) => name.endsWith('.mjs'));
     expect(chunks.filter((name) => readFileSync(join(dist, name), 'utf8').includes('ListObjectsV2Command'))).toEqual([]);

@@ -1,5 +1,5 @@
-// What an operator adds to machines on AWS: key pair, instance profile and launch template, in every request that makes
-// machines, found missing before anything is rented, and never more; and the subnets in which they stand.
+// Tests the operator's options for EC2 instances: key pair, instance profile, launch template, tags and subnets. They
+// are included in every launch request, and missing resources are reported before anything is provisioned.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { LaunchOrder } from '../../bootstrap/cloud.ts';
@@ -42,7 +42,7 @@ const openWith = (extras: OperatorExtras, subnetIds: readonly string[] = []) =>
   });
 const environment = (values: Readonly<Record<string, string>>) => (name: string) => values[name];
 
-it('go into every machine, and into the plan', async () => {
+it('applies the options to every instance and lists them in the plan', async () => {
   const values = { QUILT_AWS_KEY_NAME: 'mine', QUILT_AWS_INSTANCE_PROFILE: 'quilt-evidence', QUILT_AWS_LAUNCH_TEMPLATE: 'ours:3' };
   const extras = extrasFrom(environment(values));
   if ('code' in extras) throw new Error(extras.message);
@@ -62,7 +62,7 @@ it('go into every machine, and into the plan', async () => {
     });
 });
 
-it('put tags of one’s own on all that is made, and let logins in from where they are said to come', async () => {
+it('applies custom tags to all resources and allows SSH from the given addresses', async () => {
   const cloud = openWith({
     tags: [
       { Key: 'CostCenter', Value: '42' },
@@ -87,7 +87,7 @@ it.each([
   [{ KeyName: 'yours' }, 'QUILT_AWS_KEY_NAME'],
   [{ LaunchTemplate: { LaunchTemplateName: 'theirs', Version: '$Default' } }, 'QUILT_AWS_LAUNCH_TEMPLATE'],
   [{ IamInstanceProfile: { Name: 'their-role' } }, 'QUILT_AWS_INSTANCE_PROFILE'],
-])('that are not there are found before anything is rented: %j', async (extras, name) => {
+])('reports a missing resource before anything is provisioned: %j', async (extras, name) => {
   const [refusal] = await openWith(extras).validate(order);
   expect(refusal).toMatchObject({ cause: expect.stringMatching(/^(not-found|invalid)$/), hint: expect.stringContaining(name) });
   expect(lab.account.alive()).toEqual([]);
@@ -99,16 +99,16 @@ it.each([
     { QUILT_AWS_LAUNCH_TEMPLATE: 'lt-0123456789abcdef0' },
     { LaunchTemplate: { LaunchTemplateId: 'lt-0123456789abcdef0', Version: '$Default' } },
   ],
-  [{ QUILT_AWS_LAUNCH_TEMPLATE: 'a b' }, { code: 'QUILT_AWS_ORDER', message: 'QUILT_AWS_LAUNCH_TEMPLATE cannot be read' }],
+  [{ QUILT_AWS_LAUNCH_TEMPLATE: 'a b' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_LAUNCH_TEMPLATE' }],
   [{ QUILT_AWS_INSTANCE_PROFILE: 'evidence' }, { IamInstanceProfile: { Name: 'evidence' } }],
   [
     { QUILT_AWS_INSTANCE_PROFILE: 'arn:aws:iam::123456789012:instance-profile/load/evidence' },
     { IamInstanceProfile: { Arn: 'arn:aws:iam::123456789012:instance-profile/load/evidence' } },
   ],
-  // The role's ARN is not the profile's, and EC2 takes only that.
+  // EC2 accepts only the ARN of an instance profile, not that of a role.
   [
     { QUILT_AWS_INSTANCE_PROFILE: 'arn:aws:iam::123456789012:role/evidence' },
-    { code: 'QUILT_AWS_ORDER', message: 'QUILT_AWS_INSTANCE_PROFILE cannot be read' },
+    { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_INSTANCE_PROFILE' },
   ],
   [
     { QUILT_AWS_TAGS: 'CostCenter=42, Owner=load team,Empty=' },
@@ -122,37 +122,37 @@ it.each([
   ],
   ...['CostCenter', 'quilt-run=r1', 'a=1,a=2', 'aws:x=1', '=1'].map(
     (text) =>
-      [{ QUILT_AWS_TAGS: text }, { code: 'QUILT_AWS_ORDER', message: 'QUILT_AWS_TAGS cannot be read' }] as [Record<string, string>, object],
+      [{ QUILT_AWS_TAGS: text }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_TAGS' }] as [Record<string, string>, object],
   ),
   [{ QUILT_AWS_SSH_FROM: '203.0.113.7, 2001:db8::/32' }, { sshFrom: ['203.0.113.7/32', '2001:db8::/32'] }],
-  [{ QUILT_AWS_SSH_FROM: 'everywhere' }, { code: 'QUILT_AWS_ORDER', message: 'QUILT_AWS_SSH_FROM cannot be read' }],
-  [{ QUILT_AWS_SSH_FROM: '203.0.113.0/33' }, { code: 'QUILT_AWS_ORDER', message: 'QUILT_AWS_SSH_FROM cannot be read' }],
-  [{ QUILT_AWS_KEY_NAME: '\n' }, { code: 'QUILT_AWS_ORDER', message: 'QUILT_AWS_KEY_NAME cannot be read' }],
-])('are read from %j', (values, expected) => {
+  [{ QUILT_AWS_SSH_FROM: 'everywhere' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_SSH_FROM' }],
+  [{ QUILT_AWS_SSH_FROM: '203.0.113.0/33' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_SSH_FROM' }],
+  [{ QUILT_AWS_KEY_NAME: '\n' }, { code: 'QUILT_AWS_ORDER', message: 'invalid QUILT_AWS_KEY_NAME' }],
+])('parses the options from %j', (values, expected) => {
   const extras = extrasFrom(environment(values));
   if ('code' in extras) expect(extras).toMatchObject(expected);
   else expect(extras).toEqual(expected);
 });
 
-describe('a role to write to S3 with', () => {
+describe('the IAM role for S3 uploads', () => {
   it.each<[string, OperatorExtras, boolean]>([
-    ['is missing without profile and template', { KeyName: 'mine' }, false],
-    ['is that of the profile', { IamInstanceProfile: { Name: 'quilt-evidence' } }, true],
-    ['is missing in a template without one', { LaunchTemplate: { LaunchTemplateName: 'ours', Version: '$Default' } }, false],
-    ['is that of the template', { LaunchTemplate: { LaunchTemplateName: 'with-role', Version: '2' } }, true],
+    ['is missing without an instance profile or launch template', { KeyName: 'mine' }, false],
+    ['is taken from the instance profile', { IamInstanceProfile: { Name: 'quilt-evidence' } }, true],
+    ['is missing if the launch template has none', { LaunchTemplate: { LaunchTemplateName: 'ours', Version: '$Default' } }, false],
+    ['is taken from the launch template', { LaunchTemplate: { LaunchTemplateName: 'with-role', Version: '2' } }, true],
   ])('%s', async (_title, extras, hasRole) => {
     const problems = await openWith(extras).checkRole?.(LAB_REGION);
     const missing = { code: 'QUILT_AWS_ROLE', hint: expect.stringContaining('QUILT_AWS_INSTANCE_PROFILE=') };
     expect(problems).toEqual(hasRole ? [] : [expect.objectContaining(missing)]);
   });
 
-  it('is believed to be in a template that the user may not look into', async () => {
+  it('is assumed to exist if the user may not read the launch template', async () => {
     lab.fake.denied.add('ec2:DescribeLaunchTemplateVersions');
     expect(await openWith({ LaunchTemplate: { LaunchTemplateName: 'ours', Version: '1' } }).checkRole?.(LAB_REGION)).toEqual([]);
   });
 });
 
-describe('an account without a default network', () => {
+describe('an account without a default VPC', () => {
   const [ONE, TWO, OTHER] = ['subnet-0000000a', 'subnet-0000000b', 'subnet-0000000c'] as [string, string, string];
   beforeEach(() => {
     lab.account.hasDefaultVpc = false;
@@ -161,19 +161,19 @@ describe('an account without a default network', () => {
     lab.account.subnets.set(OTHER, { vpc: 'vpc-3', zone: `${LAB_REGION}c` });
   });
 
-  it('is told of before anything is rented, with what to do', async () => {
+  it('is reported with a hint before anything is provisioned', async () => {
     const hint = expect.stringContaining('QUILT_AWS_SUBNET=subnet-');
     expect(await openWith({}).validate(order)).toMatchObject([{ cause: 'invalid', hint }]);
     const broken = (await openWith({}).check(LAB_REGION)).filter(({ isOk }) => !isOk);
     expect(broken).toMatchObject([{ name: 'network', remedy: hint }]);
   });
 
-  it('has machines in the subnets that were named, with a group of their network', async () => {
+  it('launches in the configured subnets, with a security group in their VPC', async () => {
     const cloud = openWith({}, [ONE, TWO]);
     expect(await cloud.validate(order)).toEqual([]);
     expect((await cloud.check(LAB_REGION)).filter(({ isOk }) => !isOk)).toEqual([]);
     lab.account.capacity.set(`on-demand/${LAB_TYPE}/${LAB_REGION}a`, 1);
-    // Two parts of a run make its group at the same moment.
+    // Two launch requests of one run create its security group concurrently.
     const launched = await Promise.all([cloud.launch(order, never), cloud.launch({ ...order, orderId: 'aws-1' }, never)]);
     expect(launched.flatMap(({ refusals }) => refusals)).toEqual([]);
     expect(lab.account.alive().map(({ zone }) => zone.at(-1))).toEqual(['a', 'b', 'b', 'b']);
@@ -183,14 +183,14 @@ describe('an account without a default network', () => {
   });
 
   it.each<[string, readonly string[], Partial<LaunchOrder>, string]>([
-    ['of another region', ['subnet-0000000f'], {}, `aws ${LAB_REGION} has none of subnet-0000000f`],
-    ['of several networks', [ONE, OTHER], {}, 'several networks: vpc-2, vpc-3'],
-    ['of other zones than the order', [ONE], { zones: [`${LAB_REGION}b`] }, `names no subnet in ${LAB_REGION}b`],
-  ])('refuses subnets %s', async (_title, subnetIds, changes, message) => {
+    ['in another region', ['subnet-0000000f'], {}, `aws ${LAB_REGION} has none of subnet-0000000f`],
+    ['in different VPCs', [ONE, OTHER], {}, 'different VPCs: vpc-2, vpc-3'],
+    ['outside the requested zones', [ONE], { zones: [`${LAB_REGION}b`] }, `names no subnet in ${LAB_REGION}b`],
+  ])('rejects subnets %s', async (_title, subnetIds, changes, message) => {
     expect(await openWith({}, subnetIds).validate({ ...order, ...changes })).toMatchObject([{ message: expect.stringContaining(message) }]);
   });
 
-  it('reads them from the environment', () => {
+  it('reads the subnets from the environment', () => {
     expect(subnetIdsFrom(environment({}))).toEqual([]);
     expect(subnetIdsFrom(environment({ QUILT_AWS_SUBNET: `${ONE}, ${TWO},${ONE}` }))).toEqual([ONE, TWO]);
     expect(subnetIdsFrom(environment({ QUILT_AWS_SUBNET: 'default' }))).toMatchObject({ code: 'QUILT_AWS_ORDER' });

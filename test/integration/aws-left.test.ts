@@ -1,6 +1,6 @@
-// What must not stay at EC2, or be called ended when it is not known to be: machines that are listed late, disks that were
-// to be kept, machines of another account's run, templates that keep machines alive. Over the made-up EC2, whose clock
-// moves as somebody waits.
+// Tests that no EC2 resources leak and that none are reported as terminated without confirmation. The cases are
+// instances that are listed late, retained volumes, runs of another account and launch templates that keep instances
+// alive. The mock EC2 advances its clock whenever the client waits.
 
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { Cloud, LaunchOrder } from '../../bootstrap/cloud.ts';
@@ -46,7 +46,7 @@ function fleetOf(cloud: Cloud): FleetComponents {
 }
 const calls = (action: string): number => lab.fake.log.filter((each) => each === action).length;
 
-it('ends what an interrupted launch made, though EC2 lists it 20 s late', async () => {
+it('terminates the instances of an interrupted launch although EC2 lists them 20 s late', async () => {
   lab.account.seenMs = 20_000;
   const controller = new AbortController();
   const launching = launchFleet(fleetOf(lab.cloud), [{ cloud: 'aws', order }], 2, controller.signal);
@@ -57,7 +57,7 @@ it('ends what an interrupted launch made, though EC2 lists it 20 s late', async 
   expect([lab.account.leftovers(), records.size]).toEqual([[], 0]);
 });
 
-it('does not call a machine ended that EC2 does not know yet', async () => {
+it('does not report an instance as terminated before EC2 lists it', async () => {
   const { instances } = await lab.cloud.launch(order, never);
   const ids = instances.map(({ id }) => id);
   lab.account.seenMs = 3_600_000;
@@ -66,7 +66,7 @@ it('does not call a machine ended that EC2 does not know yet', async () => {
   expect(refusals.at(-1)?.message).toContain('DeleteSecurityGroup');
 });
 
-it('deletes disks that a launch template keeps, and finds them by their marks', async () => {
+it('finds volumes retained by a launch template by their tags and deletes them', async () => {
   const cloud = await openCloud(lab.fake, 'small', { QUILT_AWS_LAUNCH_TEMPLATE: 'with-disk' });
   const fleet = fleetOf(cloud);
   const launched = await launchFleet(fleet, [{ cloud: 'aws', order }], 2, never);
@@ -80,7 +80,7 @@ it('deletes disks that a launch template keeps, and finds them by their marks', 
   expect([lab.account.leftovers(), records.size]).toEqual([[], 0]);
 });
 
-it('ends a run with a policy of before disks were looked for', async () => {
+it('cleans up a run without the DescribeVolumes permission', async () => {
   lab.fake.denied.add('ec2:DescribeVolumes');
   const launched = await launchFleet(fleetOf(lab.cloud), [{ cloud: 'aws', order }], 2, never);
   expect(launched.ok && (await endFleet(fleetOf(lab.cloud), launched.value.record))).toEqual([]);
@@ -90,14 +90,14 @@ it('ends a run with a policy of before disks were looked for', async () => {
 it.each([
   ['persistent', ['InstanceMarketOptions']],
   ['protected', ['DisableApiTermination', 'DisableApiStop']],
-])('refuses the launch template %s before anything is rented', async (name, fields) => {
+])('rejects the launch template %s before anything is provisioned', async (name, fields) => {
   const cloud = await openCloud(lab.fake, 'small', { QUILT_AWS_LAUNCH_TEMPLATE: name });
   const messages = (await cloud.validate(order)).map(({ message }) => message);
   expect(messages).toEqual(fields.map((field) => expect.stringContaining(`has ${field}: `)));
   expect(calls('RunInstances')).toBe(0);
 });
 
-it('stops asking when the credentials have expired', async () => {
+it('stops retrying when the credentials have expired', async () => {
   const fleet = fleetOf(lab.cloud);
   await launchFleet(fleet, [{ cloud: 'aws', order }], 2, never);
   const [before, beganMs] = [lab.fake.log.length, lab.fake.nowMs()];
@@ -109,7 +109,7 @@ it('stops asking when the credentials have expired', async () => {
   expect(records.has('run1')).toBe(true);
 });
 
-it('waits no longer than it is told for a group that somebody else uses', async () => {
+it('waits only until the deadline for a security group that is still in use', async () => {
   const { instances } = await lab.cloud.launch(order, never);
   const [group] = lab.account.groups.keys();
   const stranger = lab.account.instances.get(lab.account.addStranger());
@@ -120,7 +120,7 @@ it('waits no longer than it is told for a group that somebody else uses', async 
   expect(lab.fake.nowMs() - untilMs).toBeLessThan(10_000);
 });
 
-it('waits with addresses until machines run, and says which do not', async () => {
+it('associates addresses once instances are running, and reports those that never start', async () => {
   lab.account.bootMs = 240_000;
   expect((await lab.cloud.launch({ ...order, address: 'reserved' }, never)).instances).toHaveLength(2);
   lab.account.bootMs = 3_600_000;
@@ -129,20 +129,20 @@ it('waits with addresses until machines run, and says which do not', async () =>
   expect(lab.account.alive()).toHaveLength(2);
 });
 
-it('pays for the credits of burstable types, and asks for none elsewhere', async () => {
+it('requests unlimited CPU credits only for burstable instance types', async () => {
   await lab.cloud.launch({ ...order, machineTypes: ['t3.micro'], count: 1 }, never);
   await lab.cloud.launch({ ...order, orderId: 'aws-1', count: 1 }, never);
   const asked = lab.account.alive().map(({ request }) => request.CreditSpecification);
   expect(asked).toEqual([{ CpuCredits: 'unlimited' }, undefined]);
 });
 
-it('takes a fault of the customer for none of its own', async () => {
+it('reports Client.InternalError as a permission problem of the account', async () => {
   lab.account.stillborn = 'Client.InternalError';
   const { refusals } = await lab.cloud.launch(order, never);
   expect(refusals).toContainEqual(expect.objectContaining({ cause: 'permission', hint: expect.stringContaining('encrypted') }));
 });
 
-const title = hasLibrary ? 'tells accounts apart' : 'tells accounts apart: SKIPPED, @aws-sdk/client-ec2 is not installed';
+const title = hasLibrary ? 'distinguishes accounts' : 'distinguishes accounts: SKIPPED, @aws-sdk/client-ec2 is not installed';
 it.skipIf(!hasLibrary)(title, async () => {
   const mine = await openCloud(lab.fake, 'library');
   const other = await openCloud(lab.fake, 'library', { AWS_ACCESS_KEY_ID: OTHER_KEY_ID });

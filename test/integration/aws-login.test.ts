@@ -1,5 +1,5 @@
-// Keys as the vendor's own library finds them, in files that people and CI change: renewed ones are read without a new
-// start, and a profile that wants a code from a phone asks for it.
+// Tests credentials that the AWS SDK reads from files. Renewed credentials are used without a restart, and a profile
+// with MFA prompts for its code.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,8 @@ const keys = (id: string): string => `aws_access_key_id = ${id}\naws_secret_acce
 beforeEach(async () => {
   fake = await startFakeEc2();
   folder = mkdtempSync(join(tmpdir(), 'quilt-login-'));
-  // The library reads its own variables; nothing of whoever runs the tests, and no other host than this.
+  // The SDK reads its own environment variables. They are overridden so that it uses neither the developer's
+  // credentials nor any other host.
   for (const name of ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN']) vi.stubEnv(name, undefined);
   vi.stubEnv('AWS_SHARED_CREDENTIALS_FILE', join(folder, 'credentials'));
   vi.stubEnv('AWS_CONFIG_FILE', join(folder, 'config'));
@@ -40,8 +41,8 @@ function open(profile: string, askLine?: (question: string) => Promise<string | 
   return cloudType.create({ ...components, environment, ...(askLine === undefined ? {} : { askLine }) });
 }
 
-describe.skipIf(!hasLibrary)('keys in a file', () => {
-  it('are read again when EC2 refuses the old ones', async () => {
+describe.skipIf(!hasLibrary)('credentials in a file', () => {
+  it('are reloaded when EC2 rejects the old ones', async () => {
     write(`[renewed]\n${keys('AKIDOLD')}`);
     const cloud = await open('renewed');
     if (!cloud.ok) throw new Error(JSON.stringify(cloud.problems));
@@ -50,7 +51,7 @@ describe.skipIf(!hasLibrary)('keys in a file', () => {
     expect(await cloud.value.list(filter)).toEqual({ ok: true, value: [] });
   });
 
-  it('of a profile with a second factor want its code, or say where it is asked for', async () => {
+  it('prompt for the MFA code of a profile, and give a hint if there is no terminal', async () => {
     const role = 'role_arn = arn:aws:iam::123456789012:role/load\nsource_profile = me\nmfa_serial = arn:aws:iam::123456789012:mfa/phone\n';
     write(`[me]\n${keys(KEY_ID)}[second]\n${role}`);
     const asked: string[] = [];
@@ -58,7 +59,7 @@ describe.skipIf(!hasLibrary)('keys in a file', () => {
       asked.push(question);
       return null;
     });
-    expect(asked).toEqual(['code of arn:aws:iam::123456789012:mfa/phone: ']);
-    expect(opened).toMatchObject({ ok: false, problems: [{ cause: 'credentials', hint: expect.stringContaining('at a terminal') }] });
+    expect(asked).toEqual(['MFA code for arn:aws:iam::123456789012:mfa/phone: ']);
+    expect(opened).toMatchObject({ ok: false, problems: [{ cause: 'credentials', hint: expect.stringContaining('in a terminal') }] });
   });
 });

@@ -1,6 +1,6 @@
-// How the EC2 cloud behaves in the vendor's moods, over the made-up EC2 of test/support/clouds: plan B, throttling,
-// pages, late and lost answers, quotas, wrong keys and clocks, what exactly is sent, and that the least policy is what
-// the calls need. The suites for all clouds are in test/compliance/cloud-aws.test.ts.
+// Tests the AWS provider against the mock EC2 in test/support/clouds: capacity fallback, throttling, pagination, late
+// and lost responses, quotas, invalid credentials, clock skew, request contents and the least-privilege policy. The
+// suites shared by all providers are in test/compliance/cloud-aws.test.ts.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type LaunchOrder, type LaunchOutcome, MARKS } from '../../bootstrap/cloud.ts';
@@ -44,8 +44,8 @@ describe.each(clients)('EC2 through the %s client', (client) => {
     lab.account.capacity.set(`${market}/${type}/${zone}`, machines);
   const calls = (action: string): number => lab.fake.log.filter((each) => each === action).length;
 
-  describe('plan B', () => {
-    it('takes the next zone, then the next type, for what a place does not have', async () => {
+  describe('capacity fallback', () => {
+    it('tries the next zone, then the next instance type, when capacity is short', async () => {
       allow('on-demand', LAB_TYPE, ZONE_A, 1);
       allow('on-demand', LAB_TYPE, ZONE_B, 0);
       const { instances, refusals } = await launch({ zones: [ZONE_A, ZONE_B], machineTypes: [LAB_TYPE, 'c7i.xlarge'] });
@@ -57,13 +57,13 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       ]);
     });
 
-    it('falls back from spot to on-demand, and says which is which', async () => {
+    it('falls back from spot to on-demand and reports the market of each instance', async () => {
       for (const zone of ZONES) allow('spot', LAB_TYPE, zone, zone === ZONE_A ? 2 : 0);
       const { instances } = await launch({ markets: ['spot', 'on-demand'] });
       expect(instances.map(({ market }) => market).sort()).toEqual(['on-demand', 'spot', 'spot']);
     });
 
-    it('goes no further than the operator allowed', async () => {
+    it('tries only the zones that the operator allowed', async () => {
       for (const zone of ZONES) allow('on-demand', LAB_TYPE, zone, 0);
       const { instances, refusals } = await launch({ zones: [ZONE_A] });
       expect(instances).toEqual([]);
@@ -71,7 +71,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(calls('RunInstances')).toBe(1);
     });
 
-    it('does not ask the other zones of a type that is over its quota', async () => {
+    it('does not try other zones for an instance type that exceeds its quota', async () => {
       lab.account.limits.cores = 2;
       const { instances, refusals } = await launch({ zones: ZONES });
       expect(instances).toEqual([]);
@@ -79,12 +79,12 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(calls('RunInstances')).toBe(1);
     });
 
-    it('takes a zone without the type for one without capacity', async () => {
+    it('treats a zone that does not offer the type as having no capacity', async () => {
       const { instances } = await launch({ zones: [`${LAB_REGION}c`, ZONE_B], machineTypes: ['c7i.xlarge'] });
       expect(instances.map(({ zone }) => zone)).toEqual([ZONE_B, ZONE_B, ZONE_B]);
     });
 
-    it('stops at what is no matter of the place', async () => {
+    it('stops on an error that does not depend on the zone', async () => {
       lab.fake.denied.add('ec2:RunInstances');
       const { instances, refusals } = await launch({ zones: ZONES, markets: ['spot', 'on-demand'] });
       expect(instances).toEqual([]);
@@ -92,12 +92,12 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(calls('RunInstances')).toBe(1);
     });
 
-    it('ends the surplus when it went another way the time before', async () => {
+    it('terminates surplus instances when a retry uses a different zone', async () => {
       allow('on-demand', LAB_TYPE, ZONE_A, 0);
       const order = orderWith({ zones: [ZONE_A, ZONE_B], count: 25 });
       const first = await lab.cloud.launch(order, never);
       expect(first.instances.length).toBe(25);
-      // Two are gone, so the same order is not whole; and the first zone has machines again.
+      // Two instances are terminated, so the request is incomplete, and the first zone has capacity again.
       const [one, two] = first.instances.map(({ id }) => id) as [string, string];
       await lab.cloud.terminate(filter, [one, two]);
       lab.account.capacity.clear();
@@ -107,8 +107,8 @@ describe.each(clients)('EC2 through the %s client', (client) => {
     });
   });
 
-  describe('many machines', () => {
-    it('are asked for in batches and listed over pages', async () => {
+  describe('many instances', () => {
+    it('are requested in batches and listed with pagination', async () => {
       lab.account.limits.page = 7;
       const { instances } = await launch({ count: 100 });
       expect(instances.length).toBe(100);
@@ -117,9 +117,9 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(listed.ok && new Set(listed.value.map(({ id }) => id)).size).toBe(100);
     });
 
-    it('end in one go but for one that is unknown to EC2, which is not called ended', async () => {
+    it('are terminated in bulk, except one that EC2 does not know, which is not reported as terminated', async () => {
       const { instances } = await launch({ count: 30 });
-      // Between the list and the end EC2 forgets one.
+      // EC2 forgets one instance between the list call and the terminate call.
       lab.atCall(2, () => lab.account.instances.delete(instances[3]?.id ?? ''));
       const { ended, refusals } = await lab.cloud.terminate(
         filter,
@@ -133,14 +133,14 @@ describe.each(clients)('EC2 through the %s client', (client) => {
     });
   });
 
-  describe('what is sent', () => {
+  describe('requests', () => {
     it('keeps idle TCP connections tracked for five days', async () => {
       await launch({ count: 1, machineTypes: ['c7i.large'] });
       const [instance] = lab.account.alive();
       expect(instance?.request.NetworkInterface).toMatchObject([{ ConnectionTrackingSpecification: { TcpEstablishedTimeout: '432000' } }]);
     });
 
-    it('ends at shutdown, wants IMDSv2, and carries the marks on everything', async () => {
+    it('terminates on shutdown, requires IMDSv2 and tags every resource', async () => {
       await launch({ count: 1, markets: ['spot'], address: 'reserved' });
       const [instance] = lab.account.alive();
       expect(instance?.request).toMatchObject({
@@ -157,13 +157,13 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(Buffer.from(String(instance?.request.UserData), 'base64').toString()).toBe('#cloud-config\n');
     });
 
-    it('opens the port of the mesh and nothing else', async () => {
+    it('opens only the mesh port', async () => {
       await launch({ meshPort: 4242 });
       const [group] = lab.account.groups.values();
       expect(group?.permissions).toEqual(['tcp/4242-4242 0.0.0.0/0', 'tcp/4242-4242 ::/0']);
     });
 
-    it('gives each machine its own address, and it alone', async () => {
+    it('gives each instance one Elastic IP address and no other public address', async () => {
       const { instances } = await launch({ address: 'reserved' });
       expect(new Set(instances.map(({ publicAddress }) => publicAddress)).size).toBe(3);
       expect(lab.account.alive().some(({ hasPublicAddress }) => hasPublicAddress)).toBe(false);
@@ -171,7 +171,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(lab.account.addresses.size).toBe(0);
     });
 
-    it('uses every action of the least policy and no other', async () => {
+    it('uses exactly the actions of the least-privilege policy', async () => {
       lab.account.subnets.set('subnet-0000000a', { vpc: 'vpc-2', zone: ZONE_A });
       const own = await openCloud(lab.fake, client, {
         QUILT_AWS_SUBNET: 'subnet-0000000a',
@@ -184,7 +184,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(await lab.cloud.validate(orderWith({ image: IMAGE, address: 'reserved' }))).toEqual([]);
       const { instances } = await launch({ address: 'reserved', markets: ['spot'] });
       await lab.cloud.terminate(filter, [instances[0]?.id ?? '']);
-      // Only an address that is still attached has to be detached.
+      // Only an address that is still associated needs to be disassociated.
       for (const address of lab.account.addresses.values()) address.association ??= { id: 'eipassoc-1', instanceId: 'i-gone' };
       const tags = new Map([[MARKS.run, 'run1']]);
       lab.account.volumes.set('vol-1', { id: 'vol-1', instanceId: 'i-gone', tags });
@@ -197,44 +197,44 @@ describe.each(clients)('EC2 through the %s client', (client) => {
     });
   });
 
-  describe('the vendor', () => {
-    it('throttles, and is asked again later', async () => {
+  describe('provider errors', () => {
+    it('retries after throttling', async () => {
       lab.fake.faults.push({ action: 'RunInstances', times: 4, code: 'RequestLimitExceeded', status: 503 });
       expect((await launch()).instances.length).toBe(3);
       expect(calls('RunInstances')).toBe(5);
     });
 
-    it('throttles for ever, and the launch gives up with the reason', async () => {
+    it('gives up with the reason under permanent throttling', async () => {
       lab.fake.faults.push({ action: 'RunInstances', times: 1000, code: 'RequestLimitExceeded', status: 503 });
       const { refusals } = await launch();
       expect(refusals).toMatchObject([{ cause: 'throttled', hint: expect.any(String) }]);
       expect(calls('RunInstances')).toBe(8);
     });
 
-    it('is behind something that fails, and is asked again', async () => {
+    it('retries after an error page from a proxy', async () => {
       lab.fake.faults.push({ action: 'RunInstances', times: 2, code: 'page' });
       expect((await launch()).instances.length).toBe(3);
     });
 
-    it('does not know the new group everywhere at once, and is asked again', async () => {
+    it('retries until a new security group has propagated', async () => {
       lab.fake.faults.push({ action: 'RunInstances', times: 2, code: 'InvalidSecurityGroupID.NotFound' });
       expect((await launch()).instances.length).toBe(3);
     });
 
-    it('launches and loses the answer: the same token gives the same machines', async () => {
+    it('gets the same instances with the same client token after a lost response', async () => {
       lab.fake.faults.push({ action: 'RunInstances', times: 2, code: 'drop', when: 'after' });
       expect((await launch()).instances.length).toBe(3);
       expect(lab.account.alive().length).toBe(3);
     });
 
-    it('allocates an address and loses the answer: the address is found and used', async () => {
+    it('finds and uses an allocated address after a lost response', async () => {
       lab.fake.faults.push({ action: 'AllocateAddress', times: 1, code: 'drop', when: 'after' });
       const { instances, refusals } = await launch({ address: 'reserved' });
       expect([instances.length, refusals.length]).toEqual([3, 0]);
       expect([lab.account.addresses.size, new Set(instances.map(({ publicAddress }) => publicAddress)).size]).toEqual([3, 3]);
     });
 
-    it('says what time it is', async () => {
+    it('measures the clock offset to the provider', async () => {
       await lab.cloud.list(filter);
       expect(Math.abs(lab.cloud.clockAheadMs?.(LAB_REGION) ?? Number.NaN)).toBeLessThanOrEqual(1000);
       lab.fake.dateBy(() => lab.fake.nowMs() - 3_600_000);
@@ -242,21 +242,21 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(lab.cloud.clockAheadMs?.(LAB_REGION)).toBeGreaterThan(3_598_000);
     });
 
-    it('has machines that end at once, with its reason', async () => {
+    it('reports the reason when instances terminate immediately', async () => {
       lab.account.stillborn = 'Client.VolumeLimitExceeded';
       const { instances, refusals } = await launch();
       expect(instances).toEqual([]);
       expect(refusals).toContainEqual(expect.objectContaining({ cause: 'quota', message: expect.stringContaining('VolumeLimitExceeded') }));
     });
 
-    it('refuses another order under the tokens of the first', async () => {
+    it('rejects a different request with the same client tokens', async () => {
       await launch();
       for (const instance of lab.account.alive().slice(1)) lab.account.end(instance);
       const { refusals } = await launch({ userData: '#cloud-config\nruncmd: []\n' });
       expect(refusals).toMatchObject([{ cause: 'invalid', message: expect.stringContaining('IdempotentParameterMismatch') }]);
     });
 
-    it('has no machines of an order that was launched and has ended', async () => {
+    it('does not relaunch a request whose instances were terminated', async () => {
       const { instances } = await launch();
       await lab.cloud.terminate(filter, instances.map(({ id }) => id)); // biome-ignore format: one line
       const { refusals } = await launch();
@@ -264,7 +264,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(lab.account.alive()).toEqual([]);
     });
 
-    it('keeps a group of the same name that is somebody else’s', async () => {
+    it('keeps a foreign security group with the same name', async () => {
       lab.account.groups.set('sg-00000001', {
         id: 'sg-00000001',
         name: 'quilt-run1',
@@ -281,31 +281,31 @@ describe.each(clients)('EC2 through the %s client', (client) => {
     });
   });
 
-  describe('before money is spent', () => {
+  describe('validation before launch', () => {
     it.each<[string, Partial<LaunchOrder>, string, string]>([
-      ['a region that is none', { region: 'europe' }, 'not-found', 'us-east-1'],
-      ['a zone that is none', { zones: [`${LAB_REGION}z`] }, 'not-found', LAB_REGION],
-      ['a type that the zones lack', { zones: [`${LAB_REGION}c`], machineTypes: ['c7i.xlarge'] }, 'not-found', ZONE_A],
-      ['an image of another region', { image: 'ami-0fffffffffffffff0' }, 'not-found', 'region'],
-      ['a text that is no image', { image: 'debian' }, 'invalid', 'ami-'],
-      ['an image for other processors', { machineTypes: ['c7g.large'], image: IMAGE }, 'invalid', ''],
-      ['more addresses than the account may have', { count: 6, address: 'reserved' }, 'quota', 'higher limit'],
-      ['user data of one byte too much', { userData: '#'.repeat(16_385) }, 'invalid', '16384'],
-      ['no market', { markets: [] }, 'invalid', 'spot'],
-      ['no port', { meshPort: 0 }, 'invalid', '65535'],
-      ['marks that are none', { runId: 'a b' }, 'invalid', 'letters'],
-    ])('finds %s', async (_title, changes, cause, hint) => {
+      ['an invalid region', { region: 'europe' }, 'not-found', 'us-east-1'],
+      ['an invalid zone', { zones: [`${LAB_REGION}z`] }, 'not-found', LAB_REGION],
+      ['an instance type that the zones do not offer', { zones: [`${LAB_REGION}c`], machineTypes: ['c7i.xlarge'] }, 'not-found', ZONE_A],
+      ['an image from another region', { image: 'ami-0fffffffffffffff0' }, 'not-found', 'region'],
+      ['an invalid image ID', { image: 'debian' }, 'invalid', 'ami-'],
+      ['an image for another CPU architecture', { machineTypes: ['c7g.large'], image: IMAGE }, 'invalid', ''],
+      ['more addresses than the quota allows', { count: 6, address: 'reserved' }, 'quota', 'higher quota'],
+      ['user data that is one byte too large', { userData: '#'.repeat(16_385) }, 'invalid', '16384'],
+      ['a missing market', { markets: [] }, 'invalid', 'spot'],
+      ['an invalid port', { meshPort: 0 }, 'invalid', '65535'],
+      ['invalid tag values', { runId: 'a b' }, 'invalid', 'letters'],
+    ])('detects %s', async (_title, changes, cause, hint) => {
       const [refusal] = await lab.cloud.validate(orderWith(changes));
       expect(refusal).toMatchObject({ cause, hint: expect.stringContaining(hint) });
       expect(lab.account.leftovers()).toEqual([]);
     });
 
-    it('takes user data of exactly 16 KB, and processors of both kinds', async () => {
+    it('accepts exactly 16 KB of user data, and both CPU architectures', async () => {
       expect(await lab.cloud.validate(orderWith({ userData: '#'.repeat(16_384) }))).toEqual([]);
       expect(await lab.cloud.validate(orderWith({ machineTypes: ['c7g.large'] }))).toEqual([]);
     });
 
-    it('finds a missing permission by a dry run', async () => {
+    it('detects a missing permission with a dry run', async () => {
       lab.fake.denied.add('ec2:CreateTags');
       expect(await lab.cloud.validate(orderWith())).toMatchObject([{ cause: 'permission' }]);
     });
@@ -314,18 +314,18 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       ['ExpiredToken', 'sso login'],
       ['RequestExpired', 'renew'],
       ['AuthFailure', 'AWS_ACCESS_KEY_ID'],
-    ])('tells %s by what to do', async (code, hint) => {
+    ])('gives a hint for %s', async (code, hint) => {
       lab.fake.faults.push({ action: null, times: 1000, code });
       expect(await lab.cloud.validate(orderWith())).toMatchObject([{ cause: 'credentials', hint: expect.stringContaining(hint) }]);
     });
 
-    it('is refused with a key that EC2 does not know', async () => {
+    it('rejects an unknown access key', async () => {
       const cloud = await openCloud(lab.fake, client, { AWS_ACCESS_KEY_ID: 'AKIDSTRANGER' });
       expect(await cloud.validate(orderWith())).toMatchObject([{ cause: 'credentials' }]);
       expect(await cloud.check(LAB_REGION)).toMatchObject([{ name: 'credentials', isOk: false }]);
     });
 
-    it('cannot reach a vendor that is not there', async () => {
+    it('reports an unreachable provider', async () => {
       await lab.fake.close();
       expect(await lab.cloud.validate(orderWith())).toMatchObject([{ cause: 'unreachable' }]);
       expect(await lab.cloud.check(LAB_REGION)).toMatchObject([{ name: 'reachability', isOk: false }]);
@@ -333,7 +333,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
   });
 
   describe('doctor', () => {
-    it('names the permissions that are missing, with the policy', async () => {
+    it('lists the missing permissions with the policy', async () => {
       lab.fake.denied.add('ec2:AllocateAddress');
       const findings = await lab.cloud.check(LAB_REGION);
       const [permissions] = findings.filter(({ isOk }) => !isOk);
@@ -342,7 +342,7 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       expect(lab.account.leftovers()).toEqual([]);
     });
 
-    it('misses a default network', async () => {
+    it('reports a missing default VPC', async () => {
       lab.account.hasDefaultVpc = false;
       const findings = await lab.cloud.check(LAB_REGION);
       expect(findings).toContainEqual(
@@ -350,10 +350,10 @@ describe.each(clients)('EC2 through the %s client', (client) => {
       );
     });
 
-    it('counts the addresses that are left', async () => {
+    it('counts the available addresses', async () => {
       await launch({ count: 2, address: 'reserved' });
       expect(await lab.cloud.check(LAB_REGION)).toContainEqual(
-        expect.objectContaining({ name: 'quota of addresses', detail: '3 of 5 elastic addresses are free' }),
+        expect.objectContaining({ name: 'address quota', detail: '3 of 5 Elastic IP addresses are available' }),
       );
     });
   });

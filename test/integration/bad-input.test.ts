@@ -1,5 +1,5 @@
-// What a tired person gives to the real program, and what it answers: every mistake as a line of words, its exit code,
-// never a stack trace, and nothing made on disk or started. Each row is one command in a folder of its own.
+// Tests the built program with common input mistakes. Each must produce a readable message and the right exit code,
+// without a stack trace and without creating or starting anything.
 
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { builtProgram } from '../support/shared-build.ts';
 
 const entry = await builtProgram();
-/** Only says when to give up. */
+/** A timeout only; no assertion depends on it. */
 const PATIENCE_MS = 60_000;
 
 const plain = `name: plain
@@ -44,19 +44,19 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const quilt = (...args: string[]) => spawnSync(process.execPath, [entry, ...args], { cwd: folder, encoding: 'utf8', timeout: PATIENCE_MS });
 
 it.each<[string, string[], RegExp]>([
-  ['an empty scenario', ['run', 'empty.yaml'], /a scenario is a map of keys/],
-  ['a folder as scenario', ['run', 'folder.yaml'], /is a folder/],
-  ['a program as scenario', ['run', 'program.yaml'], /is a program, not text/],
+  ['an empty scenario', ['run', 'empty.yaml'], /a scenario must be a map of keys/],
+  ['a folder as the scenario', ['run', 'folder.yaml'], /is a folder/],
+  ['an executable as the scenario', ['run', 'program.yaml'], /is a program, not text/],
   ['a huge scenario', ['run', 'huge.yaml'], /larger than 1 MiB/],
-  ['an alias within its anchor', ['run', 'circle.yaml'], /aliases/],
-  ['a scenario of brackets', ['run', 'deep.yaml'], /nested too deeply/],
-  ['a pipe as data file', ['run', 'data.yaml'], /pipe\.csv has no end/],
-  ['no nodes at all', ['run', 'plain.yaml', '--nodes', '0'], /from 1 to 200/],
+  ['an alias inside its own anchor', ['run', 'circle.yaml'], /aliases/],
+  ['a deeply nested scenario', ['run', 'deep.yaml'], /nested too deeply/],
+  ['a pipe as a data file', ['run', 'data.yaml'], /pipe\.csv is a pipe or a device/],
+  ['zero nodes', ['run', 'plain.yaml', '--nodes', '0'], /from 1 to 200/],
   ['a mistyped flag', ['run', 'plain.yaml', '--nodez', '3'], /Did you mean --nodes\?/],
-  ['a mistyped verb', ['runn', 'plain.yaml'], /Did you mean run\?/],
-  ['a variable that the scenario lacks', ['run', 'plain.yaml', '-e', 'rate=5'], /-e rate/],
-  ['an address that is none', ['seed', '--data', 'plain.yaml/x', '--listen', 'garbage'], /data folder/],
-  ['no ticket', ['join', 'quilt9-abc'], /version 9/],
+  ['a mistyped command', ['runn', 'plain.yaml'], /Did you mean run\?/],
+  ['an undeclared variable', ['run', 'plain.yaml', '-e', 'rate=5'], /-e rate/],
+  ['an invalid data folder and listen address', ['seed', '--data', 'plain.yaml/x', '--listen', 'garbage'], /data folder/],
+  ['an invalid ticket', ['join', 'quilt9-abc'], /version 9/],
 ])('%s', { timeout: PATIENCE_MS }, (_what, args, words) => {
   const before = readdirSync(folder).sort();
   const { status, stderr } = quilt(...args);
@@ -67,21 +67,21 @@ it.each<[string, string[], RegExp]>([
 });
 
 it.each([
-  ['that is none', 'junk', 'junk is no multiaddr'],
-  ['without its port', '/ip4/127.0.0.1/tcp/0', 'without its port'],
-])('an address to announce %s', { timeout: PATIENCE_MS }, (_what, address, words) => {
+  ['that is invalid', 'junk', 'junk is not a valid multiaddr'],
+  ['without a port', '/ip4/127.0.0.1/tcp/0', 'has no port'],
+])('an announced address %s', { timeout: PATIENCE_MS }, (_what, address, words) => {
   const { status, stderr, stdout } = quilt('seed', '--data', `seed-${words.length}`, '--announce', address);
   expect(stderr).toContain(words);
   expect([status, stdout]).toEqual([104, '']);
 });
 
-it.skipIf(process.platform !== 'linux')('folders in which nothing can be made', { timeout: PATIENCE_MS }, () => {
+it.skipIf(process.platform !== 'linux')('folders that cannot be created', { timeout: PATIENCE_MS }, () => {
   for (const args of [
     ['run', 'plain.yaml', '--run-folder', '/proc/x'],
     ['seed', '--data', '/proc/x/y'],
   ]) {
     const { status, stderr } = quilt(...args);
-    expect(stderr).toMatch(/cannot make/);
+    expect(stderr).toMatch(/cannot create/);
     expect(status).toBe(104);
   }
 });

@@ -1,6 +1,6 @@
-// A launcher that is killed with -9 at random moments of a launch, from its first second to the end of the run: its
-// machine, which boots for real, is off before its kill timer is due, and nobody had to end it. It is asked for with
-// `npm run test:boot -- --kills 30`. Some launches go on at once; each has its own port, and all share one EC2.
+// Kills a launcher with SIGKILL at random points of a launch, and checks that its instance, which really boots, powers
+// itself off before its kill timer expires. Run it with `npm run test:boot -- --kills 30`. Several launches run
+// concurrently, each on its own port, against one mock EC2.
 
 import { spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -19,15 +19,15 @@ import { until } from '../support/until.ts';
 
 const base = process.env.QUILT_BOOT_BASE ?? '';
 const kills = Number(process.env.QUILT_BOOT_KILLS ?? 0);
-const need = base === '' || kills === 0 ? needFor('npm run test:boot -- --kills 30 kills launchers') : needsBootLab();
+const need = base === '' || kills === 0 ? needFor('run with npm run test:boot -- --kills 30') : needsBootLab();
 const AT_ONCE = 3;
-/** Beyond this nothing of a launch goes on by itself: join-within, the run's limit and the slack after it. */
+/** Upper limit on the duration of a launch: the join timeout, the run's time limit and the grace period. */
 const LIFE_MS_MAX = 13 * 60_000;
 const SEED = 7;
 const USER_DATA = 'var/lib/cloud/seed/nocloud/user-data';
 const BOOT_LOG = 'opt/quilt-swarm/boot.log';
 
-/** How far a launch has come, as its machine shows it. */
+/** The stages of a launch, as observed on its instance. */
 const STAGES = {
   started: () => true,
   ordered: (machine?: Machine) => machine !== undefined,
@@ -36,10 +36,10 @@ const STAGES = {
   connected: (machine?: Machine) => machine?.read(BOOT_LOG).includes('connected to swarm') === true,
 } as const;
 type Stage = keyof typeof STAGES;
-/** Longer than from any of them to the next on an idle machine. */
+/** Longer than the time between two stages on an idle machine. */
 const AFTER_MS_MAX = 8_000;
 
-describe.skipIf(need.isMissing)(need.title('a launcher that is killed'), () => {
+describe.skipIf(need.isMissing)(need.title('a killed launcher'), () => {
   let program: string;
   let folder: string;
   let lab: BootLab;
@@ -72,15 +72,15 @@ targets: { api: '${url}' }
   });
 
   const gaveUp = new Set<number>();
-  /** The machine that was ordered for this port; undefined before it is. */
+  /** Returns the instance launched for this port, or undefined if there is none yet. */
   const machineFor = (port: number, known: ReadonlySet<Machine>): Machine | undefined =>
     lab.machines.find((machine) => !known.has(machine) && machine.read(USER_DATA).includes(`/tcp/${port}`));
 
-  /** Kills the launcher so long after its launch has come so far; the machine that it leaves, if it had ordered one. */
+  /** Kills the launcher `afterMs` after the launch reaches `stage`. Returns its instance, if it had launched one. */
   async function kill(number: number, stage: Stage, afterMs: number): Promise<Machine | undefined> {
     const cwd = join(folder, String(number));
     mkdirSync(cwd);
-    // Far enough apart that no launch takes another's as its port for the program.
+    // The ports are far enough apart that the bundle server of one launch cannot take the port of another.
     const port = 4101 + 100 * (number % AT_ONCE);
     const known = new Set(lab.machines);
     const on = ['--on', `aws:${BOOTED_REGION}:${BOOTED_TYPE}=1`, '--host', lab.address, '--mesh-port', String(port)];
@@ -91,15 +91,19 @@ targets: { api: '${url}' }
       stdio: 'ignore',
     });
     const ended = new Promise((done) => child.once('close', done));
-    await until(`the launch is so far: ${stage}`, () => child.exitCode !== null || STAGES[stage](machineFor(port, known)), LIFE_MS_MAX);
+    await until(
+      `the launch reaches the stage ${stage}`,
+      () => child.exitCode !== null || STAGES[stage](machineFor(port, known)),
+      LIFE_MS_MAX,
+    );
     await new Promise((done) => setTimeout(done, afterMs));
-    // On a machine that is too busy the swarm may not form in time, and the launcher ends it and itself.
+    // On an overloaded machine the swarm may not form in time, and the launcher terminates it and exits.
     if (!child.kill('SIGKILL')) gaveUp.add(number);
     await ended;
     return machineFor(port, known);
   }
 
-  it(`leaves nothing, at ${kills} moments`, { timeout: LIFE_MS_MAX * (1 + kills / AT_ONCE) }, async () => {
+  it(`leaves no instance running, at ${kills} kill points`, { timeout: LIFE_MS_MAX * (1 + kills / AT_ONCE) }, async () => {
     const rng = createRng(SEED);
     const stages = Object.keys(STAGES) as Stage[];
     for (let first = 0; first < kills; first += AT_ONCE) {
@@ -109,11 +113,11 @@ targets: { api: '${url}' }
         afterMs: rng.below(AFTER_MS_MAX),
       }));
       const left = await Promise.all(moments.map(({ number, stage, afterMs }) => kill(number, stage, afterMs)));
-      await until('all machines are off', () => lab.machines.every((machine) => !machine.isOn()), LIFE_MS_MAX);
+      await until('all instances are off', () => lab.machines.every((machine) => !machine.isOn()), LIFE_MS_MAX);
       for (const [index, { number, stage, afterMs }] of moments.entries()) {
-        const last = left[index]?.read(BOOT_LOG).match(/the end, exit \d+.*/)?.[0] ?? 'no word of its script';
-        const end = left[index] === undefined ? 'no machine had been ordered' : `its machine is off: ${last}`;
-        const what = gaveUp.has(number) ? 'no kill, the launcher had ended by itself' : `kill, ${afterMs} ms after "${stage}"`;
+        const last = left[index]?.read(BOOT_LOG).match(/the end, exit \d+.*/)?.[0] ?? 'no output from the boot script';
+        const end = left[index] === undefined ? 'no instance had been launched' : `its instance is off: ${last}`;
+        const what = gaveUp.has(number) ? 'not killed, the launcher had already exited' : `kill, ${afterMs} ms after "${stage}"`;
         process.stdout.write(`${number + 1}: ${what}: ${end}\n`);
       }
     }

@@ -1,7 +1,7 @@
-// Machines as a launch rents them, booted for real: the user data of each vendor, as it arrived there, on Debian's own
-// systemd and cloud-init. The kill timer is set before the boot goes on, and fires; the program comes, the node joins,
-// load runs; and the machine powers off at the end of the run, when its node crashes and when the launcher is gone.
-// They need a network of their own, which `npm run test:boot` gives them; `npm test` runs that beside the other tests.
+// Boots instances for real, with each provider's user data on Debian's systemd and cloud-init. The kill timer must be
+// armed before the boot continues, the node must join and generate load, and the instance must power off when the run
+// ends, its node crashes or the launcher dies. These tests need their own network, which `npm run test:boot` provides;
+// `npm test` runs that script alongside the other tests.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -25,8 +25,8 @@ import { until } from '../support/until.ts';
 import { expectPassed } from '../support/verdicts.ts';
 
 const base = process.env.QUILT_BOOT_BASE ?? '';
-const need = base === '' ? needFor('they run apart, in the step `boots`') : needsBootLab();
-/** Boots take ten seconds on an idle machine, and minutes on a busy one. */
+const need = base === '' ? needFor('these run separately, in the step `boots`') : needsBootLab();
+/** A boot takes ten seconds on an idle machine and minutes on a busy one. */
 const PATIENCE_MS = 300_000;
 const SUMMARY = 'report/summary.json';
 const BOOT_LOG = `${BOOT_FOLDER}/boot.log`;
@@ -37,7 +37,7 @@ const urlOf = (server: Server): string => {
   return `http://${address}:${port}`;
 };
 
-describe.skipIf(need.isMissing)(need.title('a machine that boots'), { timeout: PATIENCE_MS * 2 }, () => {
+describe.skipIf(need.isMissing)(need.title('a booted instance'), { timeout: PATIENCE_MS * 2 }, () => {
   let program: string;
   let folder: string;
   let lab: BootLab;
@@ -100,7 +100,7 @@ groups:
   const logs = (): string => lab.machines.map((machine) => machine.read(BOOT_LOG) || machine.read('../console')).join('\n');
   const isOff = (machine: Machine): boolean => !machine.isOn();
 
-  /** User data of a machine whose program never comes. */
+  /** Returns user data for an instance whose program download never completes. */
   function neverStarting(killAfterS: number): string {
     const userData = renderUserData(
       {
@@ -118,20 +118,20 @@ groups:
     return userData.value;
   }
 
-  it('joins the launch that ordered it, carries load, and powers off with the end of the run', async () => {
+  it('joins its launch, generates load and powers off when the run ends', async () => {
     const { text, ended } = launch(scenario(3), 2);
     const code = await ended;
     expectPassed(code, text.out, `${text.err}\n${logs()}`);
-    expect(text.err).toContain('all 2 machines have ended');
+    expect(text.err).toContain('all 2 instances have terminated');
     for (const machine of lab.machines) expect(machine.read(BOOT_LOG)).toContain('the end, exit 0: power off');
     expect(ec2.account.leftovers()).toEqual([]);
   });
 
-  it('joins with the user data of each vendor, one on Ubuntu’s order of units, one after a minute without a network', async () => {
+  it('joins with the user data of each provider, including Ubuntu’s unit order and a minute without network', async () => {
     const data = join(folder, 'seed');
     const words = ['--scenario', scenario(3), '--expect-nodes', '3', '--listen', `/ip4/${lab.address}/tcp/4001`, '--data', data];
     const seed = start('seed', ...words, '--join-within', '10m', '--json');
-    await until('there is a ticket', () => seed.text.out.includes('\n'), PATIENCE_MS);
+    await until('the ticket is printed', () => seed.text.out.includes('\n'), PATIENCE_MS);
     const ticket = seed.text.out.split('\n')[0] as string;
     const served = await serveProgram(dirname(program), folder, lab.address, ORDERED.length);
     const parts = await ordersFor({ ...served, on: ORDERED, ticket, host: lab.address, lifeMs: 1_800_000 });
@@ -145,45 +145,49 @@ groups:
     setTimeout(() => aws?.plug(true), 60_000);
     const code = await seed.ended;
     await served.server.close();
-    // Any node may have been the coordinator, and only that one has the report.
+    // Only the coordinator has the report, and any node may have been the coordinator.
     const reports = [readIfThere(join(data, SUMMARY)), ...lab.machines.map((machine) => machine.read(`${BOOT_FOLDER}/data/${SUMMARY}`))];
     const report = reports.find((text) => text !== '') ?? '';
     expectPassed(code, report, `${seed.text.err}\n${logs()}`);
     const summary = JSON.parse(report) as Summary;
     expect(summary.nodes.flatMap(({ labels }) => labels.vendor ?? []).sort()).toEqual(['aws', 'gce', 'openstack']);
-    for (const machine of [aws, openstack]) await until('it is off', () => machine !== undefined && isOff(machine), PATIENCE_MS);
-    // Google deletes machines, and none that are off.
-    await until('it is left to its vendor', () => gce?.read(BOOT_LOG).includes('the vendor deletes this machine') === true, PATIENCE_MS);
+    for (const machine of [aws, openstack]) await until('the instance is off', () => machine !== undefined && isOff(machine), PATIENCE_MS);
+    // On GCE the instance stays on, because the provider does not delete stopped instances.
+    await until(
+      'the instance waits for the provider to delete it',
+      () => gce?.read(BOOT_LOG).includes('the vendor deletes this machine') === true,
+      PATIENCE_MS,
+    );
     expect(gce?.isOn()).toBe(true);
   });
 
-  it('powers off when its node crashes, and the others when their launcher is gone', async () => {
+  it('powers off when its node crashes or its launcher dies', async () => {
     const { child, text } = launch(scenario(1800), 2);
-    await until('the run', () => text.err.includes('running 00:') || child.exitCode !== null, PATIENCE_MS);
+    await until('the run starts', () => text.err.includes('running 00:') || child.exitCode !== null, PATIENCE_MS);
     expect({ code: child.exitCode, said: text.err, logs: logs() }).toMatchObject({ code: null });
     const [first, second] = lab.machines as [Machine, Machine];
     const pid = first.run('pgrep', '-o', '-f', 'quilt-swarm.mjs join').trim();
     first.run('kill', '-9', pid);
-    await until('the machine without a node is off', () => isOff(first), PATIENCE_MS);
+    await until('the instance without a node is off', () => isOff(first), PATIENCE_MS);
     expect(first.read(BOOT_LOG)).toContain('the end, exit 137: power off');
     expect(isOff(second)).toBe(false);
     child.kill('SIGKILL');
-    await until('the machine without a launcher is off', () => isOff(second), PATIENCE_MS);
+    await until('the instance without a launcher is off', () => isOff(second), PATIENCE_MS);
     expect(second.read(BOOT_LOG)).toContain('the end, exit 112: power off');
     expect(ec2.account.alive()).toEqual([]);
   });
 
-  it('ends itself when it boots again, as its vendor wants', async () => {
+  it('runs the provider’s self-termination script after a reboot', async () => {
     target.removeAllListeners('request');
     const userData = neverStarting(1_800);
     const machine = lab.boot({ userData: withSelfEnd(userData, `#!/bin/sh\necho ended >>${BOOT_FOLDER}/ends\n`) });
-    await until('its script runs', () => machine.has(BOOT_LOG), PATIENCE_MS);
+    await until('the boot script runs', () => machine.has(BOOT_LOG), PATIENCE_MS);
     machine.run('systemctl', 'reboot', '--force');
-    await until('it is off', () => isOff(machine), PATIENCE_MS);
+    await until('the instance is off', () => isOff(machine), PATIENCE_MS);
     expect(machine.read(`${BOOT_FOLDER}/ends`)).toBe('ended\n');
   });
 
-  it('is ended by its kill timer, which was set before the boot went on, when its program never comes', async () => {
+  it('arms the kill timer early in the boot, and powers off if the program never arrives', async () => {
     target.removeAllListeners('request');
     const machine = lab.boot({ userData: neverStarting(90) });
     const isThere = async (unit: string): Promise<number> => {
@@ -202,8 +206,8 @@ groups:
     const setUs = await isThere('quilt-kill-timer.timer');
     expect(setUs).toBeGreaterThan(0);
     expect(await isThere('sysinit.target')).toBeGreaterThan(setUs);
-    await until('the kill timer', () => isOff(machine), PATIENCE_MS);
-    // Nobody but the timer has told the script to end.
+    await until('the kill timer fires', () => isOff(machine), PATIENCE_MS);
+    // Only the timer can have sent SIGTERM to the script.
     expect(machine.read(BOOT_LOG)).toContain('the end, exit 143: power off');
   });
 });

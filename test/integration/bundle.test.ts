@@ -1,6 +1,6 @@
-// The program bundle with the system's git, and its server with a real client: the same content packs to the
-// same bytes, what is named and not there is told before anything is written, a broken download goes on where it was,
-// and strangers get nothing.
+// Tests the program bundle with the system's git, and the bundle server with a real client. Packing is reproducible,
+// missing parts are reported before anything is written, downloads can resume, and requests without the token are
+// rejected.
 
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -58,7 +58,7 @@ const git = (...args: string[]) =>
 
 letOthersGoFirst();
 describe('the program bundle', () => {
-  it('is the same bytes for the same content, whatever the times', async () => {
+  it('is reproducible regardless of file times', async () => {
     const one = await packed('one.tar.gz');
     utimesSync(at('dist', 'worker.mjs'), 1, 1);
     chmodSync(at('dist', 'worker.mjs'), 0o600);
@@ -70,31 +70,27 @@ describe('the program bundle', () => {
     expect((await packed('three.tar.gz')).sha256).not.toBe(one.sha256);
   });
 
-  it.skipIf(long.isMissing)(
-    long.title('holds the page of the console, and is the same bytes when it is built again'),
-    { timeout: 180_000 },
-    async () => {
-      const bundles = [];
-      for (const name of ['first', 'second']) {
-        const built = builtProgram(at(name));
-        if (!built.ok) throw new Error(JSON.stringify(built.problems));
-        expect(readFileSync(join(built.value, 'console', 'index.html'), 'utf8')).toContain('<script');
-        // With it a node that was started from the bundle can launch machines itself.
-        expect(existsSync(join(built.value, 'spread.py'))).toBe(true);
-        const packing = await packProgram({
-          distFolder: built.value,
-          runtimePath: at('runtime'),
-          extras: [],
-          outPath: at(`${name}.tar.gz`),
-        });
-        if (!packing.ok) throw new Error(JSON.stringify(packing.problems));
-        bundles.push(packing.value.sha256);
-      }
-      expect(bundles[1]).toBe(bundles[0]);
-    },
-  );
+  it.skipIf(long.isMissing)(long.title('contains the console page and is identical after a rebuild'), { timeout: 180_000 }, async () => {
+    const bundles = [];
+    for (const name of ['first', 'second']) {
+      const built = builtProgram(at(name));
+      if (!built.ok) throw new Error(JSON.stringify(built.problems));
+      expect(readFileSync(join(built.value, 'console', 'index.html'), 'utf8')).toContain('<script');
+      // A node started from the bundle needs this file to launch instances itself.
+      expect(existsSync(join(built.value, 'spread.py'))).toBe(true);
+      const packing = await packProgram({
+        distFolder: built.value,
+        runtimePath: at('runtime'),
+        extras: [],
+        outPath: at(`${name}.tar.gz`),
+      });
+      if (!packing.ok) throw new Error(JSON.stringify(packing.problems));
+      bundles.push(packing.value.sha256);
+    }
+    expect(bundles[1]).toBe(bundles[0]);
+  });
 
-  it.skipIf(need.isMissing)(need.title('unpacks to a runtime that runs, and extras by name'), async () => {
+  it.skipIf(need.isMissing)(need.title('unpacks to a working runtime and named extras'), async () => {
     mkdirSync(at('sim'));
     writeFileSync(at('sim', 'phone.sh'), 'old\n');
     git('init', '-q');
@@ -110,7 +106,7 @@ describe('the program bundle', () => {
     expect(readFileSync(at('there', 'extras', 'lying', 'phone.sh'), 'utf8')).toBe('new\n');
   });
 
-  it('is packed without a tar program, and keeps long names and links', async () => {
+  it('packs without a tar program and preserves long names and links', async () => {
     const longName = `${'é'.repeat(100)}.txt`;
     mkdirSync(at('sim'));
     writeFileSync(at('sim', longName), 'long\n');
@@ -137,14 +133,14 @@ describe('the program bundle', () => {
     expect(links).toEqual(['/usr/share/sounds', '../other/data']);
   });
 
-  it('tells everything that is not there, and leaves no archive', async () => {
+  it('reports all missing parts and leaves no archive', async () => {
     rmSync(at('dist', 'quilt-swarm.mjs'));
     const result = await pack('none.tar.gz', [`gone=${at('gone')}`]);
-    expect(result).toMatchObject({ ok: false, problems: [{ hint: 'npm run build makes it' }, { code: 'QUILT_BUNDLE_PART' }] });
+    expect(result).toMatchObject({ ok: false, problems: [{ hint: 'create it with npm run build' }, { code: 'QUILT_BUNDLE_PART' }] });
     expect(existsSync(at('none.tar.gz'))).toBe(false);
   });
 
-  it.skipIf(need.isMissing)(need.title('tells what git said of a revision that is not there'), async () => {
+  it.skipIf(need.isMissing)(need.title('reports the git error for an unknown revision'), async () => {
     mkdirSync(at('sim'));
     git('init', '-q');
     expect(await pack('none.tar.gz', [`sim=${at('sim')}#v9`])).toMatchObject({
@@ -154,15 +150,15 @@ describe('the program bundle', () => {
     expect(existsSync(at('none.tar.gz'))).toBe(false);
   });
 
-  it.each(['sim', '=x', 'Sim=x', 'a/b=x', 'sim=x#--output=/etc/y', 'sim=x#a#b'])('refuses --with %s', (text) => {
+  it.each(['sim', '=x', 'Sim=x', 'a/b=x', 'sim=x#--output=/etc/y', 'sim=x#a#b'])('rejects --with %s', (text) => {
     expect(parseExtra(text)).toMatchObject({ ok: false, problems: [{ code: 'QUILT_BUNDLE_EXTRA' }] });
   });
 });
 
-describe('its server', () => {
+describe('the bundle server', () => {
   const token = 'a1b2c3d4e5f6a7b8';
 
-  it('gives the bundle to who knows the path, whole or from a byte on, and nothing to others', async () => {
+  it('serves the bundle, whole or by range, only on the secret path', async () => {
     const bundle = await packed('one.tar.gz');
     const served = await serveBundle({ bundle, host: '127.0.0.1', port: 0, token, machines: 1 });
     if (!served.ok) throw new Error('not served');
@@ -184,7 +180,7 @@ describe('its server', () => {
     }
   });
 
-  it('says which port it could not have', async () => {
+  it('reports a port that is in use', async () => {
     const bundle = await packed('one.tar.gz');
     const first = await serveBundle({ bundle, host: '127.0.0.1', port: 0, token, machines: 1 });
     if (!first.ok) throw new Error('not served');

@@ -1,5 +1,6 @@
-// The codecs of H.323: every field of every message comes back as it was sent, and damaged bytes are either refused or read
-// as something that can be sent again. That the tables are the ITU's is shown by test/long/h323-tables.test.ts.
+// Property tests for the H.323 codecs. Every field of every message survives a round trip, and corrupted bytes are
+// either rejected or decoded to a value that can be encoded again. test/long/h323-tables.test.ts checks the tables
+// against the ITU definitions.
 
 import { deepStrictEqual } from 'node:assert';
 import { randomInt } from 'node:crypto';
@@ -15,7 +16,7 @@ import type { Type } from '../../node/wire/per/schema.ts';
 import { hex } from '../support/captures.ts';
 import { oneOf, pathsOf, randomBytes, randomValue } from '../support/per-values.ts';
 
-/** `npm run fuzz` has a tenth of its turns for each decoder here, and others each time. */
+/** Under `npm run fuzz`, each decoder runs a tenth of the requested iterations with a random seed. */
 const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
 const seed = fuzzTurns === '' ? 323 : randomInt(1e6);
 const turns = Number(fuzzTurns || 3000) / 10;
@@ -36,7 +37,10 @@ function damaged(rng: Rng, bytes: Uint8Array): Uint8Array {
   return rng.below(3) === 0 ? damaged(rng, once) : once;
 }
 
-/** `isRead` throws where something is wrong. Both answers must be common, or the damage tests nothing. */
+/**
+ * Runs `isRead` on corrupted inputs; it throws on a violation. Accepted and rejected inputs must both be common, or the
+ * corruption tests nothing.
+ */
 function fuzz(corpus: readonly Uint8Array[], isRead: (bytes: Uint8Array, rng: Rng) => boolean): void {
   const rng = createRng(seed);
   let readCount = 0;
@@ -58,7 +62,7 @@ describe.each(Object.entries<Type>({ H323UserInformation, RasMessage, Multimedia
     const values = pathsOf(type).map((path) => randomValue(type, { rng }, path));
     const corpus = values.map((value) => encodePer(type, value));
 
-    it(`comes back with each of its fields, and keeps no view of the bytes (seed ${seed})`, () => {
+    it(`round-trips every field and does not reference the input buffer (seed ${seed})`, () => {
       expect(corpus.length).toBeGreaterThan(100);
       for (const [index, bytes] of corpus.entries()) {
         const received = Buffer.from(bytes);
@@ -68,7 +72,7 @@ describe.each(Object.entries<Type>({ H323UserInformation, RasMessage, Multimedia
       }
     });
 
-    it(`stands ${turns} damaged messages`, patience, () => {
+    it(`handles ${turns} corrupted messages`, patience, () => {
       fuzz(corpus, (bytes) => {
         const result = decodePer(type, bytes);
         if (!result.ok) return false;
@@ -85,19 +89,19 @@ const q931Messages = [
   hex('08028001 7d 08028291 14010a 1c00 1e028088 2c0123 9e010100 96020100'),
 ];
 
-it(`Q.931 stands ${turns} damaged messages`, patience, () => {
+it(`Q.931 handles ${turns} corrupted messages`, patience, () => {
   fuzz(q931Messages, (bytes) => {
     const result = decodeQ931(bytes);
     if (!result.ok) return false;
     const again = decodeQ931(encodeQ931(result.value));
-    // Sending cuts the display and sorts the elements.
+    // Encoding truncates the display element and sorts the other elements.
     const changing = { display: '', others: [] };
     deepStrictEqual(again.ok && { ...again.value, ...changing }, { ...result.value, ...changing });
     return true;
   });
 });
 
-it(`TPKT finds the same in ${turns} damaged streams, however they are cut`, patience, () => {
+it(`TPKT frames ${turns} corrupted streams identically for any chunking`, patience, () => {
   function framed(bytes: Uint8Array, pieceBytes: number) {
     const packets: string[] = [];
     const framer = new TpktFramer({ onPacket: (payload) => packets.push(Buffer.from(payload).toString('hex')) });

@@ -1,5 +1,5 @@
-// The HTTP/1.1 answer parser: any chunking of the same bytes gives the same answers, hostile bytes end as a problem and
-// never as an exception, and what it takes for an answer is what Node's own parser takes for one.
+// Property tests for the HTTP/1.1 response parser. Any chunking of the same bytes yields the same responses, malformed
+// input yields an error message instead of an exception, and the results match those of Node's parser.
 
 import { once } from 'node:events';
 import { request, type Server } from 'node:http';
@@ -15,7 +15,7 @@ interface Heard {
   isKept: boolean | null;
 }
 
-/** Feeds the bytes in pieces, as answers to GETs (or the given method), then the end of the connection. */
+/** Feeds the bytes in chunks as responses to GET (or the given method), then closes the connection. */
 function hear(bytes: Buffer, sizes: readonly number[], { method = 'GET', answers = 1 } = {}): { heard: Heard[]; problem: string | null } {
   const heard: Heard[] = [];
   const parser = new AnswerParser({
@@ -44,12 +44,12 @@ function hear(bytes: Buffer, sizes: readonly number[], { method = 'GET', answers
 
 const whole = (text: string, options = {}) => hear(Buffer.from(text, 'latin1'), [Number.MAX_SAFE_INTEGER], options);
 
-describe('answers', () => {
+describe('responses', () => {
   it.each([
-    ['a length', 'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello', 200, 'hello', true],
-    ['no body at all', 'HTTP/1.1 204 \r\n\r\n', 204, '', true],
-    ['no body by its status, whatever its fields say', 'HTTP/1.1 304 Not Modified\r\netag: "1"\r\n\r\n', 304, '', true],
-    ['line feeds alone', 'HTTP/1.1 200 OK\ncontent-length: 8\n\n1\r\n\r\n234', 200, '1\r\n\r\n234', true],
+    ['a content-length', 'HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello', 200, 'hello', true],
+    ['no body', 'HTTP/1.1 204 \r\n\r\n', 204, '', true],
+    ['a status that forbids a body', 'HTTP/1.1 304 Not Modified\r\netag: "1"\r\n\r\n', 304, '', true],
+    ['bare line feeds', 'HTTP/1.1 200 OK\ncontent-length: 8\n\n1\r\n\r\n234', 200, '1\r\n\r\n234', true],
     [
       'a long trailer',
       `HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n0\r\nserver-timing: ${'x'.repeat(5000)}\r\n\r\n`,
@@ -57,7 +57,7 @@ describe('answers', () => {
       '',
       true,
     ],
-    ['no reason', 'HTTP/1.1 200\r\ncontent-length: 0\r\n\r\n', 200, '', true],
+    ['no reason phrase', 'HTTP/1.1 200\r\ncontent-length: 0\r\n\r\n', 200, '', true],
     [
       'chunks',
       'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2;x=y\r\nde\r\n0\r\nTrailer: 1\r\n\r\n',
@@ -65,26 +65,38 @@ describe('answers', () => {
       'abcde',
       true,
     ],
-    ['the end of the connection', 'HTTP/1.1 200 OK\r\n\r\nrest', 200, 'rest', false],
+    ['a body that ends with the connection', 'HTTP/1.1 200 OK\r\n\r\nrest', 200, 'rest', false],
     ['connection: close', 'HTTP/1.1 200 OK\r\nConnection: close\r\ncontent-length: 1\r\n\r\nx', 200, 'x', false],
     ['HTTP/1.0', 'HTTP/1.0 200 OK\r\ncontent-length: 1\r\n\r\nx', 200, 'x', false],
-    ['HTTP/1.0 kept', 'HTTP/1.0 200 OK\r\nconnection: keep-alive\r\ncontent-length: 1\r\n\r\nx', 200, 'x', true],
-    ['an interim answer first', 'HTTP/1.1 103 Early\r\nlink: x\r\n\r\nHTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\nx', 200, 'x', true],
-    ['chunked over a length', 'HTTP/1.1 200 OK\r\ncontent-length: 99\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\n', 200, '', true],
-  ])('by %s', (_name, text, status, body, isKept) => {
+    ['HTTP/1.0 and keep-alive', 'HTTP/1.0 200 OK\r\nconnection: keep-alive\r\ncontent-length: 1\r\n\r\nx', 200, 'x', true],
+    [
+      'a preceding informational response',
+      'HTTP/1.1 103 Early\r\nlink: x\r\n\r\nHTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\nx',
+      200,
+      'x',
+      true,
+    ],
+    [
+      'both chunked encoding and a content-length',
+      'HTTP/1.1 200 OK\r\ncontent-length: 99\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\n',
+      200,
+      '',
+      true,
+    ],
+  ])('are parsed with %s', (_name, text, status, body, isKept) => {
     const { heard, problem } = whole(text);
     expect(problem).toBeNull();
     expect(heard).toMatchObject([{ status, body, isKept }]);
   });
 
-  it('to HEAD have no body, whatever their length says', () => {
+  it('to HEAD have no body regardless of content-length', () => {
     expect(whole('HTTP/1.1 200 OK\r\ncontent-length: 500\r\n\r\n', { method: 'HEAD' })).toMatchObject({
       heard: [{ body: '', isKept: true }],
       problem: null,
     });
   });
 
-  it('keep repeated fields', () => {
+  it('keep repeated header fields', () => {
     const [answer] = whole(
       'HTTP/1.1 200 OK\r\nSet-Cookie: a=1\r\nset-cookie: b=2\r\nVary: x\r\nvary:  y \r\n__proto__: z\r\ncontent-length: 0\r\n\r\n',
     ).heard;
@@ -95,27 +107,27 @@ describe('answers', () => {
   it.each([
     ['UTF-8', '/caf\u00c3\u00a9', '/caf\u00e9'],
     ['Latin-1', '/caf\u00e9', '/caf\u00e9'],
-  ])('have fields in %s', (_name, bytes, text) => {
+  ])('have header fields in %s', (_name, bytes, text) => {
     expect(whole(`HTTP/1.1 302 Found\r\nlocation: ${bytes}\r\ncontent-length: 0\r\n\r\n`).heard[0]?.fields.location).toBe(text);
   });
 
   it.each([
-    ['rubbish', 'what is this\r\n\r\n', /not an HTTP\/1 response/],
-    ['rubbish without an end', 'SSH-2.0-OpenSSH', /not an HTTP\/1 response/],
+    ['garbage', 'what is this\r\n\r\n', /not an HTTP\/1 response/],
+    ['unterminated garbage', 'SSH-2.0-OpenSSH', /not an HTTP\/1 response/],
     ['another protocol', 'HTTP/2 200\r\n\r\n', /not an HTTP\/1 response/],
-    ['a length that is none', 'HTTP/1.1 200 OK\r\ncontent-length: 5x\r\n\r\n', /content-length/],
-    ['a chunk size that is none', 'HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\nzz\r\n', /chunk size/],
-    ['a chunk longer than said', 'HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n1\r\nabc\r\n', /longer/],
-    ['a body cut short', 'HTTP/1.1 200 OK\r\ncontent-length: 50\r\n\r\nhalf', /before the response was complete/],
-    ['nothing at all', '', /before the response was complete/],
-    ['more than was asked for', 'HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\nxHTTP/1.1 200 OK\r\n', /unexpected bytes/],
+    ['an invalid content-length', 'HTTP/1.1 200 OK\r\ncontent-length: 5x\r\n\r\n', /content-length/],
+    ['an invalid chunk size', 'HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\nzz\r\n', /chunk size/],
+    ['a chunk longer than declared', 'HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n1\r\nabc\r\n', /longer/],
+    ['a truncated body', 'HTTP/1.1 200 OK\r\ncontent-length: 50\r\n\r\nhalf', /before the response was complete/],
+    ['empty input', '', /before the response was complete/],
+    ['an unrequested response', 'HTTP/1.1 200 OK\r\ncontent-length: 1\r\n\r\nxHTTP/1.1 200 OK\r\n', /unexpected bytes/],
     ['an upgrade', 'HTTP/1.1 101 Switching\r\n\r\n', /upgrade/],
-    ['an endless head', `HTTP/1.1 200 OK\r\n${'a: b\r\n'.repeat(HEAD_BYTES_MAX / 6)}`, /head of more/],
-    ['an endless chunk line', `HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n${'0'.repeat(3000)}`, /chunk line/],
-  ])('refuses %s', (_name, text, problem) => expect(whole(text).problem).toMatch(problem));
+    ['an oversized head', `HTTP/1.1 200 OK\r\n${'a: b\r\n'.repeat(HEAD_BYTES_MAX / 6)}`, /head larger than/],
+    ['an oversized chunk line', `HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n${'0'.repeat(3000)}`, /chunk line/],
+  ])('are rejected for %s', (_name, text, problem) => expect(whole(text).problem).toMatch(problem));
 });
 
-/** Well-formed answers with what they must be heard as. */
+/** Generates well-formed responses together with the expected parse result. */
 const answer = fc
   .record({
     status: fc.constantFrom(200, 201, 404, 503),
@@ -132,7 +144,7 @@ const answer = fc
 const sizes = fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1, maxLength: 10 });
 
 describe('properties', () => {
-  it('hears the same answers however the bytes are cut', () => {
+  it('parses the same responses for any chunking', () => {
     fc.assert(
       fc.property(fc.array(answer, { minLength: 1, maxLength: 4 }), sizes, (answers, cuts) => {
         const bytes = Buffer.from(answers.map(({ text }) => text).join(''), 'latin1');
@@ -145,7 +157,7 @@ describe('properties', () => {
     );
   });
 
-  it('never throws, whatever comes', () => {
+  it('never throws on arbitrary input', () => {
     const fragments = fc.constantFrom(
       'HTTP/1.1 200 OK\r\n',
       'content-length: 3\r\n',
@@ -165,7 +177,7 @@ describe('properties', () => {
   });
 });
 
-describe("beside Node's own client", () => {
+describe("compared with Node's client", () => {
   let text = '';
   const server = createServer((socket) =>
     socket.on('error', () => {}).once('data', () => socket.end(Buffer.from(text, 'latin1'))),
@@ -176,7 +188,7 @@ describe("beside Node's own client", () => {
   });
   afterAll(() => void server.close());
 
-  it('hears what Node hears', async () => {
+  it('parses the same response as Node', async () => {
     await fc.assert(
       fc.asyncProperty(answer, sizes, async (one, cuts) => {
         text = one.text;

@@ -1,5 +1,5 @@
-// HTTP/2 between this client and Node's own server, beside Node's own client, which are both nghttp2: the server must
-// hear the same requests of both, and both the same answers.
+// Compares our HTTP/2 client with Node's client against Node's server (both of which use nghttp2). The server must
+// receive the same requests from both clients, and both must receive the same responses.
 
 import { once } from 'node:events';
 import { connect, createServer, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Session } from 'node:http2';
@@ -15,19 +15,19 @@ import { SEED } from '../support/core-arbitraries.ts';
 
 interface Plan {
   readonly method: string;
-  /** Of the request. */
+  /** Request header fields. */
   readonly fields: Readonly<Record<string, string>>;
   readonly body: string | undefined;
-  /** Of the header table, told to the client before. */
+  /** Header table sizes that the server announces before the request. */
   readonly tableSizes: readonly number[];
   readonly isAnnounced: boolean;
   readonly status: number;
   readonly answerFields: Readonly<Record<string, string | string[]>>;
   readonly chunks: readonly string[];
-  /** What its content-length says too much; null: it has none. */
+  /** Number of bytes by which content-length exceeds the body, or null to omit the field. */
   readonly excess: number | null;
   readonly trailers: Readonly<Record<string, string>> | null;
-  /** An error code instead of the end. */
+  /** Error code of a RST_STREAM frame that replaces the end of the response. */
   readonly reset: number | null;
 }
 
@@ -59,7 +59,7 @@ server.on('stream', async (stream, headers) => {
   const length: OutgoingHttpHeaders = excess === null ? {} : { 'content-length': Math.max(0, chunks.join('').length + excess) };
   stream.on('wantTrailers', () => stream.sendTrailers(trailers ?? {}));
   stream.respond({ ':status': status, date: 'now', ...answerFields, ...length }, { waitForTrailers: trailers !== null });
-  // Of a longer answer it depends on the windows whether it was whole before the reset.
+  // The response is one byte, because flow control decides whether a longer one completes before the reset.
   if (reset !== null) return stream.write('.', () => stream.close(reset));
   for (const chunk of chunks) stream.write(chunk);
   stream.end();
@@ -89,7 +89,7 @@ afterAll(async () => {
   server.close();
 });
 
-/** Null: it failed. */
+/** Sends the request with our client. Returns null on failure. */
 async function byOurs({ method, fields, body }: Plan): Promise<Told | null> {
   const request = { origin, path: '/a?b=c', method, headers: Object.entries(fields).flat(), body };
   const answer = await client.send(request, clock.nowMs(), { timeoutMs: 5_000, redirectsMax: 0, body: 'text' });
@@ -153,10 +153,10 @@ const plans: fc.Arbitrary<Plan> = fc.record({
   reset: fc.constantFrom(null, null, null, null, 2, 8),
 });
 
-/** Without Node's symbols. */
+/** Strips Node's symbol keys. */
 const bare = (told: unknown): unknown => JSON.parse(JSON.stringify(told ?? null));
 
-it('asks and hears as Node does', async () => {
+it('sends and receives the same as the client of Node', async () => {
   await fc.assert(
     fc.asyncProperty(plans, async (next) => {
       plan = next;
@@ -177,7 +177,7 @@ it.each([
   ['te', 'trailers', 'te', 'trailers'],
   ['connection', 'close', 'connection', undefined],
   ['x-one', ' a b\t', 'x-one', 'a b'],
-])('says %s: %s as HTTP/2 does', async (field, written, name, heard) => {
+])('translates the header %s: %s to HTTP/2', async (field, written, name, heard) => {
   plan = { ...plain, method: 'POST', fields: { [field]: written }, body: 'abc' };
   expect(await byOurs(plan)).toMatchObject({ status: 200 });
   expect(asked.at(-1)?.headers[name]).toBe(heard);

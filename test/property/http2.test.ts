@@ -1,5 +1,5 @@
-// HTTP/2 on the client's side: fields come back from header compression, any chunking of the same bytes gives the same
-// answers, and hostile bytes end as a problem and never as an exception.
+// Property tests for the HTTP/2 client. Header fields survive HPACK compression, any chunking of the same bytes yields
+// the same responses, and malformed input yields an error message instead of an exception.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -21,7 +21,7 @@ describe('header compression', () => {
   const block = fc.array(fc.tuple(name, bytes), { maxLength: 8 });
   const limits = fc.array(fc.constantFrom(0, 40, 100, 4096, 65_536), { maxLength: 3 });
 
-  it('gives back what was written, while the table changes and is resized', () => {
+  it('round-trips fields while the dynamic table changes and is resized', () => {
     fc.assert(
       fc.property(fc.array(fc.record({ block, limits }), { maxLength: 30 }), name, (turns, passing) => {
         const [encoder, decoder] = [new HpackEncoder(), new HpackDecoder()];
@@ -35,14 +35,14 @@ describe('header compression', () => {
     );
   });
 
-  it('tells the smallest size of the table, and the last (RFC 7541, 4.2)', () => {
+  it('signals the smallest and the final table size (RFC 7541, 4.2)', () => {
     const encoder = new HpackEncoder();
     for (const limit of [100, 4096, 20, 50]) encoder.limit(limit);
     expect([...encoder.encode([], () => 'kept')]).toEqual([0x20 | 20, 0x3f, 50 - 31]);
     expect(encoder.encode([], () => 'kept')).toHaveLength(0);
   });
 
-  it('takes any bytes for fields or for nothing', () => {
+  it('decodes or rejects arbitrary bytes without throwing', () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 5 }), (blocks) => {
         const decoder = new HpackDecoder();
@@ -53,7 +53,7 @@ describe('header compression', () => {
   });
 });
 
-/** More than a window takes. */
+/** Larger than the initial flow-control window. */
 const body = [Buffer.alloc(100_000)];
 
 interface Heard {
@@ -63,7 +63,7 @@ interface Heard {
   end: string;
 }
 
-/** Feeds the bytes in pieces, as answers to three requests. `isStuck`: the server does not read. */
+/** Feeds the bytes in chunks as responses to three requests. With `isStuck`, the server does not read. */
 function hear(bytes: Buffer, cuts: readonly number[], { method = 'GET', isStuck = false } = {}) {
   let written = 0;
   const client = new Http2Client(
@@ -113,7 +113,7 @@ const ok = block([':status', '200']);
 const head = (stream: number, flags = 0, payload = ok): Buffer => frame(FRAME.headers, endHeaders | flags, stream, payload);
 const data = (stream: number, text: string, flags = 0): Buffer => frame(FRAME.data, flags, stream, Buffer.from(text, 'latin1'));
 
-/** Three answers whose frames are mixed, with what they must be heard as. */
+/** Generates three responses with interleaved frames, together with the expected result. */
 const conversation = fc
   .record({
     answers: fc.array(
@@ -161,7 +161,7 @@ const conversation = fc
   });
 
 describe('conversations', () => {
-  it('are heard the same however the bytes are cut', () => {
+  it('are parsed identically for any chunking', () => {
     fc.assert(
       fc.property(conversation, sizes, ({ frames, expected }, cuts) => {
         expect(hear(Buffer.concat(frames), cuts)).toMatchObject({ problem: null, heard: expected });
@@ -170,7 +170,7 @@ describe('conversations', () => {
     );
   });
 
-  it('never throw, whatever becomes of them', () => {
+  it('never throw when corrupted', () => {
     const anything = fc
       .tuple(fc.nat(11), fc.nat(255), fc.constantFrom(0, 1, 2, 3, 5, 7, 2 ** 31 - 1), fc.uint8Array({ maxLength: 20 }))
       .map(([type, flags, stream, payload]) => frame(type, flags, stream, Buffer.from(payload)));
@@ -199,44 +199,48 @@ describe('conversations', () => {
   const first = settings();
   it.each<[string, RegExp, readonly Buffer[], object?]>([
     ['another protocol', /HTTP\/2\?/, [Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n')]],
-    ['no settings', /no settings/, [head(1)]],
+    ['a missing SETTINGS frame', /first frame is not SETTINGS/, [head(1)]],
     ['a huge frame', /16777215 bytes/, [first, Buffer.from('ffffff000000000001', 'hex')]],
     ['more padding than data', /padding/, [first, head(1), data(1, '\x05abc', padded)]],
-    ['more padding than head', /padding/, [first, head(1, padded, Buffer.of(9, 1))]],
-    ['data before a head', /before a head/, [first, data(1, 'x')]],
-    ['data of no stream', /never made/, [first, data(0, 'x')]],
-    ['data of a stream to come', /never made/, [first, data(7, 'x')]],
-    ["an answer of a stream that is the server's", /never made/, [first, head(2)]],
+    ['more padding than header data', /padding/, [first, head(1, padded, Buffer.of(9, 1))]],
+    ['DATA before HEADERS', /before the response headers/, [first, data(1, 'x')]],
+    ['DATA on stream 0', /never opened/, [first, data(0, 'x')]],
+    ['DATA on an idle stream', /never opened/, [first, data(7, 'x')]],
+    ['a response on a server-initiated stream', /never opened/, [first, head(2)]],
     ['a window that is too large', /window/, [settings([SETTING.initialWindow, 2 ** 31])]],
-    ['too much credit', /credit/, [first, ...Array(2).fill(frame(FRAME.window, 0, 0, uint32(2 ** 31 - 1)))]],
-    ['a push', /push/, [first, frame(FRAME.push, endHeaders, 1, Buffer.alloc(8))]],
-    ['a head within a head', /cut/, [first, frame(FRAME.headers, 0, 1, ok), head(3)]],
-    ['a second head', /second head/, [first, head(1), head(1)]],
-    ['a status that is none', /status/, [first, head(1, 0, block([':status', '200.5']))]],
-    ['no status', /status/, [first, head(1, 0, block(['x', 'y']))]],
-    ['a ping of any size', /ping/, [first, frame(FRAME.ping, 0, 0, Buffer.alloc(16_000))]],
-    ['fields without end', /unpacked/, [first, head(1, 0, Buffer.concat([block(['x', 'y'.repeat(2000)]), Buffer.alloc(14_000, 0x90)]))]],
+    ['a flow-control window overflow', /flow-control window/, [first, ...Array(2).fill(frame(FRAME.window, 0, 0, uint32(2 ** 31 - 1)))]],
+    ['a push', /PUSH_PROMISE/, [first, frame(FRAME.push, endHeaders, 1, Buffer.alloc(8))]],
+    ['an interrupted header block', /interrupted/, [first, frame(FRAME.headers, 0, 1, ok), head(3)]],
+    ['a second header block', /second header block/, [first, head(1), head(1)]],
+    ['an invalid status', /status/, [first, head(1, 0, block([':status', '200.5']))]],
+    ['a missing status', /status/, [first, head(1, 0, block(['x', 'y']))]],
+    ['a PING of invalid length', /PING/, [first, frame(FRAME.ping, 0, 0, Buffer.alloc(16_000))]],
     [
-      'pieces of a head without end',
-      /head of more/,
+      'a header block that expands beyond the limit',
+      /cannot be decoded/,
+      [first, head(1, 0, Buffer.concat([block(['x', 'y'.repeat(2000)]), Buffer.alloc(14_000, 0x90)]))],
+    ],
+    [
+      'a CONTINUATION flood',
+      /header block exceeds/,
       [first, frame(FRAME.headers, 0, 1, ok), ...Array(40_000).fill(frame(FRAME.continuation, 0, 1, Buffer.alloc(0)))],
     ],
     [
-      'pings without end that nobody reads',
-      /without end/,
+      'a PING flood from a server that does not read',
+      /floods PING/,
       [first, ...Array(20_000).fill(frame(FRAME.ping, 0, 0, Buffer.alloc(8)))],
       { isStuck: true },
     ],
-  ])('end with %s', (_name, problem, frames, options) => {
+  ])('fail on %s', (_name, problem, frames, options) => {
     expect(hear(Buffer.concat(frames), [65_536], options).problem).toMatch(problem);
   });
 
   it.each([
-    ['shorter', 'GET', '5', 'abc', 'the answer is 2 bytes shorter than its content-length'],
-    ['longer', 'GET', '2', 'abc', 'the answer is 1 bytes longer than its content-length'],
-    ['as long', 'GET', '3', 'abc', 'whole'],
+    ['shorter', 'GET', '5', 'abc', 'the response is 2 bytes shorter than its content-length'],
+    ['longer', 'GET', '2', 'abc', 'the response is 1 bytes longer than its content-length'],
+    ['equal', 'GET', '3', 'abc', 'whole'],
     ['none', 'HEAD', '3', '', 'whole'],
-  ])('tell an answer that is %s', (_name, method, length, body, end) => {
+  ])('compare the body with its content-length: %s', (_name, method, length, body, end) => {
     const frames = [first, head(1, 0, block([':status', '200'], ['content-length', length])), data(1, body, endStream)];
     expect(hear(Buffer.concat(frames), [9], { method })).toMatchObject({ problem: null, heard: [{ end }, {}, {}] });
   });

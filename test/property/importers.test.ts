@@ -1,6 +1,6 @@
-// Foreign text stays text: whatever a recording or a command line holds, the scenario that it becomes sends the very
-// same, through YAML, variables and templates. Addresses and bodies are made of what each of these could take for its
-// own.
+// Checks that imported text is preserved exactly. A scenario generated from a recording or command line must send the
+// same request after passing through YAML, variables and templates. The generated URLs and bodies consist of sequences
+// that are special to one of those layers.
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -65,7 +65,7 @@ const anyText = fc
   )
   .map((parts) => parts.join(''));
 
-/** As a browser sends it: the URL standard has encoded it, and a header field is one line. */
+/** Generates URLs as a browser sends them, encoded according to the URL standard. A header value is a single line. */
 const anyAddress = fc.tuple(anyText, anyText, anyText).map(([path, name, value]) => {
   const url = new URL('http://h.example/');
   url.pathname = path;
@@ -73,7 +73,7 @@ const anyAddress = fc.tuple(anyText, anyText, anyText).map(([path, name, value])
   return url.href;
 });
 const anyField = anyText.map((text) => text.replace(/[\0\r\n]/g, '').trim());
-/** What nobody can put into an argument, and no program into UTF-8. */
+/** Command-line arguments cannot contain NUL, and lone surrogates cannot be encoded as UTF-8. */
 const anyArgument = anyText.map((text) => text.replaceAll('\0', '').toWellFormed());
 const anyJson = fc.dictionary(
   anyText,
@@ -86,7 +86,7 @@ const anyJson = fc.dictionary(
 const SEED = 4711;
 const options = { seed: SEED, numRuns: 60 };
 
-it('in a HAR file', () => {
+it('preserves text from a HAR file', () => {
   fc.assert(
     fc.property(
       anyAddress,
@@ -117,7 +117,7 @@ it('in a HAR file', () => {
   );
 });
 
-/** As browsers write them; the tables in test/unit have more ways. */
+/** The quoting styles that browsers produce. The tables in test/unit cover more variants. */
 const shells: Readonly<Record<string, (text: string) => string>> = {
   quotes: (text) => `'${text.replaceAll("'", "'\\''")}'`,
   'ANSI quotes': (text) =>
@@ -130,12 +130,12 @@ const shells: Readonly<Record<string, (text: string) => string>> = {
   },
 };
 
-it.each(Object.keys(shells))('in a curl command with %s', (shell) => {
+it.each(Object.keys(shells))('preserves text from a curl command with %s', (shell) => {
   const quoted = shells[shell] as (text: string) => string;
   const isWindows = shell.includes('Windows');
   fc.assert(
     fc.property(anyAddress, anyField, anyArgument, (url, field, written) => {
-      // A line end is a line feed there.
+      // The Windows command line turns every line ending into a line feed.
       const text = isWindows ? written.replace(/\r\n?/g, '\n') : written;
       const header = field.toWellFormed().replaceAll('\r', '');
       const words = ['curl', quoted(url), '-H', quoted(`x-a: ${header}`), '-H', quoted('content-type: text/x'), '--data-raw', quoted(text)];

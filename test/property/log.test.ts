@@ -1,5 +1,5 @@
-// P2 at the bottom: whatever the network does to the order, the number of copies and the batches, the log that comes
-// out is the same one.
+// Property P2 at the level of the log: the resulting log is the same regardless of how the network reorders, duplicates
+// or batches entries.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -27,7 +27,7 @@ const pictureOf = (log: LogState) => ({
   sums: [log.size, log.digest, log.lamport],
 });
 
-/** A delivery: every entry at least once, some twice, in an order of the draw's choosing. */
+/** Generates a delivery of every entry at least once, with some duplicates, in random order. */
 const delivery = chains.chain((logs) => {
   const all = logs.flat();
   const copies = fc.array(fc.constantFrom(...all), { maxLength: 20 });
@@ -38,7 +38,7 @@ const delivery = chains.chain((logs) => {
 });
 
 describe('the log', () => {
-  it('is the same for any order and number of deliveries of valid chains, and refuses none of them', () => {
+  it('accepts valid chains and converges for any delivery order and duplication', () => {
     fc.assert(
       fc.property(delivery, ({ logs, order }) => {
         const straight = fill(interleave(logs, [0]));
@@ -51,7 +51,7 @@ describe('the log', () => {
     );
   });
 
-  it('hands over each author in chain order', () => {
+  it('delivers the entries of each author in chain order', () => {
     fc.assert(
       fc.property(delivery, ({ order }) => {
         const next = new Map<string, number>();
@@ -64,7 +64,7 @@ describe('the log', () => {
     );
   });
 
-  it('takes nothing that does not continue its chain, whatever else arrives, and keeps nothing of it waiting', () => {
+  it('rejects an entry that does not continue its chain and does not keep it pending', () => {
     fc.assert(
       fc.property(delivery, fc.nat(), fc.constantFrom('prev', 'lamport', 'fork'), fc.nat(), ({ logs, order }, pick, harm, at) => {
         const entries = logs.flat();
@@ -75,7 +75,7 @@ describe('the log', () => {
         const bad = sealForTests({ ...draft, ...harmed } as Parameters<typeof sealForTests>[0]);
         const valid = fill(order);
         const place = at % (order.length + 1);
-        // A fork that arrives first is the author's word as good as the other: only what comes after it can be judged.
+        // A fork that arrives first is as valid as the original entry, so only a later one can be rejected.
         const isFirst = harm === 'fork' && order.findIndex(({ hash }) => hash === target.hash) >= place;
         if (isFirst) return;
         const mixed = fill([...order.slice(0, place), bad, ...order.slice(place), ...interleave(logs, [1])]);

@@ -1,6 +1,6 @@
-// Media formats under hostile bytes: 80,000 packets and files gone wrong through every parser there is. Nothing throws,
-// nothing reads or writes beyond what it was given, and what is accepted keeps its promises. Round trips of single
-// codecs stand with their unit tests; SRTP's is here.
+// Fuzzes every media parser with 80,000 corrupted packets and files. No parser may throw or access bytes outside its
+// input, and accepted input must satisfy the parser's invariants. The SRTP round trip is tested here; those of the
+// other codecs are in their unit tests.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -68,7 +68,7 @@ function hostile(
 }
 
 describe('SRTP', () => {
-  it('opens what it protected, whatever it was', () => {
+  it('unprotects any packet that it protected', () => {
     const body = fc.uint8Array({ maxLength: 1400 });
     fc.assert(
       fc.property(fc.array(body, { minLength: 1, maxLength: 40 }), fc.nat(0xffff), (bodies, first) => {
@@ -84,7 +84,7 @@ describe('SRTP', () => {
     );
   });
 
-  it('lets none of 30,000 forged packets through, and the true ones after them', () => {
+  it('rejects 30,000 forged packets and still accepts the genuine ones', () => {
     const sender = createSrtpSender(key);
     const sealed = [1, 2, 3].map((sequence) => Buffer.from(sender.protect(rtp(sequence, new Uint8Array(sequence * 50)))));
     const report = Buffer.from(sender.protectRtcp(Buffer.from('80c90001010203040000000000000000', 'hex')));
@@ -92,7 +92,7 @@ describe('SRTP', () => {
     const true_ = new Set([...sealed, report].map((packet) => packet.toString('latin1')));
     const { accepted } = hostile(30_000, 1, [...sealed, report], (bytes, rng) => {
       if (true_.has(bytes.toString('latin1'))) return false;
-      // In an arena: what stands around the packet stays as it is.
+      // The bytes around the packet in the shared buffer must not change.
       const arena = Buffer.concat([Buffer.alloc(8, 0xee), bytes, Buffer.alloc(8, 0xee)]);
       const before = Buffer.from(arena);
       const length = receiver.unprotectInPlace(arena, 8, bytes.length);
@@ -106,7 +106,7 @@ describe('SRTP', () => {
   });
 });
 
-it('hears no more digits than 20,000 events gone wrong began', () => {
+it('detects at most one digit per event start in 20,000 corrupted DTMF packets', () => {
   const corpus = dtmfPackets('159D', { clockRateHz: 8000, durationMs: 60, gapMs: 40, ptimeMs: 20 }).map(({ payload }) =>
     Buffer.from(payload),
   );
@@ -131,7 +131,7 @@ it('hears no more digits than 20,000 events gone wrong began', () => {
   expect(told).toBeLessThanOrEqual(begun + 1);
 });
 
-it('reads or refuses 30,000 files gone wrong', () => {
+it('parses or rejects 30,000 corrupted files', () => {
   const kinds = new Set<string>();
   const { accepted } = hostile(30_000, 3, files, (bytes) => {
     const wav = readWav(bytes);

@@ -76,7 +76,7 @@ function foldOf(windows: readonly NodeWindow[], isWinner = (claimId: string): bo
   return fold;
 }
 
-/** Summary, thresholds, timeline, places and the analysis are all computed from this. */
+/** The summary, thresholds, timeline, locations and analysis are all computed from this state. */
 function stateOf(fold: RunFold): unknown {
   const { premises: _rulesAsked, ...state } = keptOf(fold);
   return state;
@@ -86,7 +86,7 @@ const sizesOf = (windows: readonly NodeWindow[], rules: MergeRules): number[] =>
 const three = ['a', 'b', 'c'].map((node) => busyWindow(node, 1));
 
 describe('merged windows', () => {
-  it('fold to the same state as the raw windows', () => {
+  it('aggregate to the same state as the raw windows', () => {
     let merged = 0;
     fc.assert(
       fc.property(swarmWindows, (raw) => {
@@ -101,7 +101,7 @@ describe('merged windows', () => {
     expect(merged).toBeGreaterThan(40);
   });
 
-  it('leave out scouts, unsettled claims, windows before the start, and windows that are merged already', () => {
+  it('exclude scouts, unsettled claims, windows before the start and already merged windows', () => {
     expect(sizesOf(three, MERGE_ALL)).toEqual([3]);
     expect(sizesOf(three, { ...MERGE_ALL, placeOf: (node) => (node === 'a' ? null : 'here') })).toEqual([1, 2]);
     expect(sizesOf(three, { ...MERGE_ALL, isSettled: (_claimId, node) => node !== 'b' })).toEqual([1, 2]);
@@ -110,7 +110,7 @@ describe('merged windows', () => {
     expect(sizesOf(mergeWindows(three, MERGE_ALL).flat(), MERGE_ALL)).toEqual([1, 1, 1]);
   });
 
-  it('leave out a long window, an unreadable one, and one whose values could overflow a sum', () => {
+  it('exclude a long window, an unreadable one, and one whose values could overflow a sum', () => {
     const load = [{ active: 1 }];
     const odd = [
       framed('d', makeWindow({ number: 1, durationMs: 3000, load })),
@@ -142,12 +142,12 @@ describe('merged windows', () => {
     expect(numbersIn([...first, ...second], (node, number) => (node === 'a') === (number === 1))).toEqual([]);
   });
 
-  it('are counted when their claim loses after all', () => {
+  it('are counted as discarded when their claim later loses', () => {
     expect(foldOf(mergeWindows(three, MERGE_ALL).flat(), () => false).aggregate.discarded).toMatchObject({ windows: 3, merged: 3 });
     expect(foldOf(three, () => false).aggregate.discarded.merged).toBeUndefined();
   });
 
-  it('give outputs their sums with the place and without a node', () => {
+  it('give outputs sums tagged with the location but not a node', () => {
     const rows = [...completeGroups(mergeWindows(three, MERGE_ALL).flat())].flat().flatMap(({ node, window }) => {
       const source = { id: node, name: node, vendor: 'aws', region: 'eu' };
       return rowsOf({ source, window, run: '', startWallMs: 0, declarations: new Map() });

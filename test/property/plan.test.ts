@@ -1,5 +1,5 @@
-// P4 as laws: whatever the number of stripes, nodes or orders, the shards together are the plan, and what runs keeps
-// its identity.
+// Property P4: for any number of stripes, nodes or scale commands, the shards together equal the plan, and running
+// sessions keep their identity.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -15,7 +15,7 @@ const churn: Pick<ValidGroup, 'stay' | 'pause'> = {
   pause: { distribution: 'uniform', minMs: 100, maxMs: 2000 },
 };
 
-/** Concurrent, churning, and arriving groups over any curve. */
+/** Generates groups with constant concurrency, churn or an arrival rate, over any load curve. */
 const anyScenario: fc.Arbitrary<ValidScenario> = fc
   .record({
     segments: anySegments,
@@ -90,12 +90,12 @@ describe('the union of all shards', () => {
     );
   });
 
-  it('is what plannedActive says, under any orders', () => {
+  it('matches plannedActive under any scale commands', () => {
     fc.assert(
       fc.property(anyScenario, anyScales, fc.double({ min: 0, max: 1.2, noNaN: true }), (scenario, scales, where) => {
         const atMs = where * endOf(scenario.groups[0]!.load.segments) + 0.0137;
         const lives = livesOf(scenario, scales);
-        // Exactly at a change both answers are right; look a little beside it.
+        // Both results are valid exactly at a change, so such times are excluded.
         fc.pre(lives.every(({ startMs, stopMs }) => Math.abs(startMs - atMs) > 1e-3 && Math.abs(stopMs - atMs) > 1e-3));
         fc.pre(scales.every((order) => Math.abs(order.atMs - atMs) > 1e-3));
         const active = lives.filter(({ startMs, stopMs }) => startMs <= atMs && atMs < stopMs).length;
@@ -106,8 +106,8 @@ describe('the union of all shards', () => {
   });
 });
 
-describe('a scale order', () => {
-  it('changes nothing that started before it, except when running lives end', () => {
+describe('a scale command', () => {
+  it('affects earlier sessions only by changing when the running ones end', () => {
     fc.assert(
       fc.property(
         anyScenario,
@@ -118,7 +118,7 @@ describe('a scale order', () => {
           const after = new Map(livesOf(scenario, [{ group: '*', factor, atMs }]).map((life) => [keyOf(life), life]));
           for (const life of before) {
             const same = after.get(keyOf(life));
-            // A cut within a ramp rounds differently in the last bit.
+            // Splitting a ramp changes the rounding in the last bit.
             expect(same?.startMs).toBeCloseTo(life.startMs, 6);
             if (life.stopMs < atMs - 1e-3) expect(same?.stopMs).toBeCloseTo(life.stopMs, 6);
             expect(same?.meetingIndex).toBe(life.meetingIndex);
@@ -129,7 +129,7 @@ describe('a scale order', () => {
     );
   });
 
-  it('that shrinks a concurrent group stops the highest slots at its moment', () => {
+  it('that shrinks a concurrent group stops the highest slots immediately', () => {
     const scenario = scenarioOf({
       load: { unit: 'endpoints', arrivals: 'even', segments: [{ fromMs: 0, toMs: 10_000, fromLevel: 10, toLevel: 10 }] },
     });
@@ -138,8 +138,8 @@ describe('a scale order', () => {
   });
 });
 
-describe('what is left out from a moment on', () => {
-  it('is what is over by then, and nothing else', () => {
+describe('expanding a shard from a given time', () => {
+  it('omits exactly the sessions that have ended by then', () => {
     fc.assert(
       fc.property(anyScenario, fc.integer({ min: 1, max: 40_000 }), (scenario, fromMs) => {
         for (const shard of makePlan(scenario).shards) {

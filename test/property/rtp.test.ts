@@ -1,6 +1,6 @@
-// RTP and RTCP gone wrong, 100,000 packets of each kind of reader: the parsers refuse or read within what they were
-// given and write back what they read; the engine's receive path counts every packet as something, never throws,
-// remembers no more for it, and its figures stay possible.
+// Fuzzes each RTP and RTCP reader with 100,000 corrupted packets. The parsers either reject a packet or round-trip it.
+// The media engine accounts for every packet, never throws, does not grow its state and keeps its metrics within valid
+// ranges.
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -68,8 +68,8 @@ const rtpCorpus = [
   rtpOf(5, { payloadType: 101, payload: Uint8Array.of(5, 0x8a, 0, 160) }),
 ];
 
-describe(`${PACKETS} packets gone wrong`, () => {
-  it('are no RTP with a reason, or RTP that is written back as it was read', () => {
+describe(`${PACKETS} corrupted packets`, () => {
+  it('are rejected as RTP with a reason, or round-trip unchanged', () => {
     const rng = createRng(11);
     const outcomes = new Map<string, number>();
     for (let count = 0; count < PACKETS; count++) {
@@ -78,7 +78,7 @@ describe(`${PACKETS} packets gone wrong`, () => {
       outcomes.set(typeof parsed === 'string' ? parsed : 'read', (outcomes.get(typeof parsed === 'string' ? parsed : 'read') ?? 0) + 1);
       if (typeof parsed === 'string') continue;
       const again = writeRtp(parsed);
-      // What padding is filled with is lost, nothing else.
+      // Only the content of the padding is lost.
       const end = bytes.length - parsed.paddingBytes;
       if (again.length !== bytes.length || Buffer.compare(again.subarray(0, end), bytes.subarray(0, end)) !== 0)
         throw new Error(`read from ${bytes.toString('hex')}, written ${Buffer.from(again).toString('hex')}`);
@@ -87,7 +87,7 @@ describe(`${PACKETS} packets gone wrong`, () => {
     expect(outcomes.get('read')).toBeGreaterThan(PACKETS / 10);
   });
 
-  it('are no RTCP with a reason, or a compound that means the same when it is written again', () => {
+  it('are rejected as RTCP with a reason, or round-trip to an equivalent compound packet', () => {
     const rng = createRng(12);
     let read = 0;
     for (let count = 0; count < PACKETS; count++) {
@@ -96,7 +96,7 @@ describe(`${PACKETS} packets gone wrong`, () => {
       if (!parsed.ok) continue;
       read += 1;
       const again = parseRtcp(writeRtcp(parsed.packets));
-      // Text that was no UTF-8 is longer when it is written again, and may not fit its count any more.
+      // Invalid UTF-8 grows when it is encoded again and may exceed its length field.
       if (bytes.every((byte) => byte < 0x80 || byte > 0xbf) && JSON.stringify(again) !== JSON.stringify(parsed)) {
         const isText = JSON.stringify(parsed).includes('\ufffd');
         if (!isText) throw new Error(`read from ${bytes.toString('hex')}: ${JSON.stringify(parsed)} became ${JSON.stringify(again)}`);
@@ -105,7 +105,7 @@ describe(`${PACKETS} packets gone wrong`, () => {
     expect(read).toBeGreaterThan(PACKETS / 100);
   });
 
-  it('reach the engine, which counts each as something and measures on', async () => {
+  it('are all accounted for by the engine, which keeps measuring', async () => {
     const rng = createRng(13);
     let nowMs = 1_000;
     const network = createStillNetwork();
@@ -140,7 +140,7 @@ describe(`${PACKETS} packets gone wrong`, () => {
     for (let count = 0; count < PACKETS; count++) {
       nowMs += rng.float() * 2;
       if (count % 64 === 0) network.pass(nowMs);
-      // A sound packet now and then, so that there is something to spoil.
+      // Interleaves valid packets, so that there is stream state to corrupt.
       if (count % 4 === 0) network.receive(port.rtp.port, rtpOf(sound++ & 0xffff), peer, nowMs);
       const bytes = mutated(rng, rng.below(4) === 0 ? rtcpCorpus : rtpCorpus);
       network.receive(rng.below(8) === 0 ? securePort.rtp.port : port.rtp.port, bytes, strangers[rng.below(10) === 0 ? 1 : 0]!, nowMs);
@@ -151,7 +151,7 @@ describe(`${PACKETS} packets gone wrong`, () => {
     expect(packetsReceived).toBeLessThanOrEqual(packetsExpected);
     expect(series.sums.packetsReceived).toBe(packetsReceived + protectedStream.totals().packetsReceived);
     expect(protectedStream.totals().packetsReceived).toBe(0);
-    // These tell something of a packet that was received all the same.
+    // These kinds describe a packet that was still received.
     const notes = ['restart', 'ssrc-change', 'event'];
     const rejected = [...series.rejections].reduce((sum, [kind, count]) => sum + (notes.includes(kind) ? 0 : count), 0);
     expect(rejected + packetsReceived + duplicates).toBeLessThanOrEqual(PACKETS + sound);
@@ -159,7 +159,7 @@ describe(`${PACKETS} packets gone wrong`, () => {
     expect(Number.isFinite(jitterMs) && jitterMs >= 0 && reordered >= 0).toBe(true);
     for (const share of series.values.lossShare) expect(share >= 0 && share <= 1).toBe(true);
     for (const mos of series.values.mos) expect(mos >= 1 && mos <= 5).toBe(true);
-    // Kinds are ours, not the sender's.
+    // The rejection kinds come from a fixed set, never from the sender.
     const kinds = ['auth', 'event', 'late', 'padding', 'payload-type', 'probation', 'restart', 'rtcp', 'rtcp-stranger', 'sequence'];
     expect([...kinds, 'ssrc', 'ssrc-change', 'stranger', 'truncated', 'version']).toEqual(
       expect.arrayContaining([...series.rejections.keys()]),

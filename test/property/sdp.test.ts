@@ -1,6 +1,6 @@
-// Session descriptions: what is written reads as it was meant, two sides of an exchange never contradict each other,
-// and 20,000 descriptions gone wrong are read or refused: nothing throws, and what is answered to them can be read
-// again.
+// Property tests for SDP. Descriptions survive a round trip, both sides of an offer/answer exchange agree, and 20,000
+// corrupted descriptions are parsed or rejected without an exception. An answer to a corrupted offer must itself be
+// valid.
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -110,7 +110,7 @@ function read(sdp: SessionDescription): SessionDescription {
   return result.description;
 }
 
-it('reads what it wrote', () => {
+it('round-trips a description', () => {
   fc.assert(
     fc.property(description, (sdp) => {
       expect(read(sdp)).toEqual(sdp);
@@ -119,7 +119,7 @@ it('reads what it wrote', () => {
   );
 });
 
-it('leaves both sides of an exchange with the same idea of it, and of what follows', () => {
+it('gives both sides the same result for an offer/answer exchange and a following hold', () => {
   fc.assert(
     fc.property(session, session, (caller, callee) => {
       const offer = makeOffer(caller);
@@ -178,7 +178,7 @@ const foreign = [
   '',
 ].join('\r\n');
 
-it('reads or refuses 20,000 descriptions gone wrong', () => {
+it('parses or rejects 20,000 corrupted descriptions', () => {
   const rng = createRng(20_260);
   const random = fc.sample(description, { numRuns: 30, seed: 4 }).map(writeSdp);
   const samples = [foreign, ...random].map((text) => Buffer.from(text));

@@ -1,5 +1,5 @@
-// Laws of the load shape for any curve: the active endpoints are the curve to the endpoint, and scaling is what it
-// says.
+// Property tests for load shapes. For any curve, the number of active endpoints follows the curve exactly, and scaling
+// multiplies it.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -8,13 +8,13 @@ import { forEachLife } from '../../node/plan/lives.ts';
 import { endOf, levelAt, scaledSegments, wantedSlots } from '../../node/plan/shape.ts';
 import { anySegments, hundredths, scenarioOf } from '../support/scenarios.ts';
 
-/** Active lives at a moment; a life is active from its start until before its stop. */
+/** Counts the sessions that are active at `atMs`. The start is inclusive and the stop is exclusive. */
 function activeAt(lives: readonly { startMs: number; stopMs: number }[], atMs: number): number {
   return lives.filter(({ startMs, stopMs }) => startMs <= atMs && atMs < stopMs).length;
 }
 
 describe('concurrent endpoints', () => {
-  it('are exactly the curve, at every moment between two changes', () => {
+  it('follow the curve exactly at any time between two changes', () => {
     fc.assert(
       fc.property(anySegments, fc.double({ min: 0, max: 1, noNaN: true }), (segments, where) => {
         const scenario = scenarioOf({ load: { unit: 'endpoints', arrivals: 'even', segments } });
@@ -22,7 +22,7 @@ describe('concurrent endpoints', () => {
         forEachLife(scenario, scenario.groups[0]!, [], { stripe: 0, stripes: 1 }, (slot, _life, startMs, stopMs) =>
           lives.push({ slot, startMs, stopMs }),
         );
-        // Between changes: the middle of two neighbouring changes is never itself one.
+        // The midpoint of two adjacent changes is never a change itself.
         const changes = [...new Set([0, endOf(segments), ...lives.flatMap(({ startMs, stopMs }) => [startMs, stopMs])])].sort(
           (a, b) => a - b,
         );
@@ -37,7 +37,7 @@ describe('concurrent endpoints', () => {
     );
   });
 
-  it('have lives of one slot that never overlap and are counted in order', () => {
+  it('have non-overlapping, consecutively numbered sessions in each slot', () => {
     fc.assert(
       fc.property(anySegments, fc.integer({ min: 200, max: 4000 }), fc.integer({ min: 0, max: 3000 }), (segments, stayMs, pauseMs) => {
         const scenario = scenarioOf({
@@ -61,7 +61,7 @@ describe('concurrent endpoints', () => {
 });
 
 describe('arrivals', () => {
-  it('number the integral of the rate, and come in order within the curve', () => {
+  it('equal the integral of the rate and occur in order within the curve', () => {
     fc.assert(
       fc.property(anySegments, (segments) => {
         let count = 0;
@@ -80,7 +80,7 @@ describe('arrivals', () => {
 });
 
 describe('scaling', () => {
-  it('multiplies the level by the last factor given', () => {
+  it('multiplies the level by the most recent factor', () => {
     const order = fc.record({
       group: fc.constant('*'),
       factor: hundredths(5),

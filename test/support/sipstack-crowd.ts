@@ -1,6 +1,6 @@
-// Hundreds of calls between two stacks over a network of memory that loses, doubles and reorders by seed. Every call
-// has a role drawn for it; what both ends are told is kept, and held against what a call may tell at all: one end,
-// nothing behind it, no ringing behind the answer.
+// Simulates hundreds of calls between two SIP stacks over an in-memory network with seeded loss, duplication and
+// reordering. Each call follows a role, and the events of both sides are checked: exactly one final event, nothing
+// after it, and no ringing after the answer.
 
 import type { Rng } from '../../node/base/rng.ts';
 import type { CallEvent, IncomingCall, SipAgentInit, SipCall, SipStackInit } from '../../node/sip/types.ts';
@@ -9,14 +9,14 @@ import { agentInit, createSipLab, lossy, type SimClock } from './sipstack-lab.ts
 import { SDP } from './sipstack-wire.ts';
 
 export const roles = [
-  /** Talk for a while, the caller hangs up. */
+  /** The call is answered, and the caller hangs up after a while. */
   'talk',
-  /** Talk, ask and hold meanwhile; the called party hangs up. */
+  /** The call includes re-INVITE, UPDATE and INFO, and the callee hangs up. */
   'busy-talk',
   'refuse',
   /** Rings until the caller gives up. */
   'give-up',
-  /** The caller gives up when it is about to be answered. */
+  /** The caller cancels just as the call is answered. */
   'race',
 ] as const;
 export type Role = (typeof roles)[number];
@@ -25,7 +25,7 @@ export interface Side {
   readonly role: Role;
   readonly startedAtMs: number;
   readonly events: string[];
-  /** Of the last event; null while there is none. */
+  /** Time of the final event, or null before it. */
   endedAtMs: number | null;
 }
 
@@ -33,26 +33,26 @@ export interface CrowdInit {
   readonly seed: number;
   readonly calls: number;
   readonly loss: number;
-  /** Nothing at all arrives between these times, ms. */
+  /** Interval in which all datagrams are lost, in ms. */
   readonly cut?: readonly [fromMs: number, toMs: number];
   readonly agent?: Partial<SipAgentInit>;
   readonly stack?: Partial<SipStackInit>;
-  /** How long calls go on starting, and when it is all looked at, ms. */
+  /** Period in which calls start, and total duration of the simulation, in ms. */
   readonly startWithinMs: number;
   readonly runMs: number;
 }
 
 const PATIENCE_MS = 60_000;
 
-/** What was told that must not be. */
+/** Returns the violations in the event sequence of one side. */
 function problemsOf({ events, role }: Side): string[] {
   const ends = events.filter((event) => /^(failed|ended)/.test(event));
   const answered = events.indexOf('answered 200');
   const problems = [
     ...(ends.length === 1 ? [] : [`${ends.length} ends`]),
-    ...(ends.length === 0 || events.at(-1) === ends[0] ? [] : ['something behind the end']),
+    ...(ends.length === 0 || events.at(-1) === ends[0] ? [] : ['an event after the end']),
     ...(answered >= 0 && events.lastIndexOf('answered 200') !== answered ? ['answered twice'] : []),
-    ...(answered >= 0 && events.slice(answered).some((event) => event.startsWith('ringing')) ? ['ringing behind the answer'] : []),
+    ...(answered >= 0 && events.slice(answered).some((event) => event.startsWith('ringing')) ? ['ringing after the answer'] : []),
   ];
   return problems.map((problem) => `${role}: ${problem}: ${events.join(', ')}`);
 }
@@ -88,7 +88,7 @@ export async function runCrowd(init: CrowdInit) {
   );
   const caller = await here.stack.createAgent(agentInit('a', '10.0.0.1', init.agent));
 
-  // How long it rings is the users' business: both lose patience some time.
+  // The stack does not limit the ringing time, so both sides time out themselves.
   const start = (role: Role): void => {
     const side: Side = { role, startedAtMs: clock.nowMs(), events: [], endedAtMs: null };
     callers.push(side);
@@ -143,7 +143,7 @@ function behave(call: IncomingCall, role: Role, rng: Rng, later: (ms: number, ac
   else if (role !== 'give-up') later(rng.below(3000), () => call.answer(SDP));
 }
 
-/** The last events that were told, by role. */
+/** Returns the distinct final events of each role. */
 export function endsOf(sides: readonly Side[]): Record<string, string[]> {
   const byRole = roles.map((role) => {
     const ends = sides.filter((side) => side.role === role).map(({ events }) => events.at(-1) ?? 'nothing');

@@ -1,12 +1,12 @@
-// Stories of what goes on within a dialog: reliable provisional responses, session timers, new offers and glare, by
-// transcript file and title.
+// Test scenarios for in-dialog behavior, by transcript file and title: reliable provisional responses, session timers,
+// new offers and glare.
 
 import { answer, answering, peerByeTo, type Scene, scene, within } from './sipstack-calls.ts';
 import type { Stories } from './sipstack-stories.ts';
 import { replyText, SDP } from './sipstack-wire.ts';
 
 const reliable: Stories = {
-  'we call: each reliable response gets its PRACK, once (RFC 3262, 4)': scene(
+  'UAC: sends one PRACK for each reliable response (RFC 3262, 4)': scene(
     (s) => {
       s.onHeard = answering(s, { PRACK: [200], BYE: [200] });
       const call = s.invite();
@@ -28,7 +28,7 @@ const reliable: Stories = {
     },
     { agent: { reliableProvisionals: 'supported' } },
   ),
-  'the PRACK is challenged: it goes out again, with credentials': scene(
+  'UAC: resends a challenged PRACK with credentials': scene(
     (s) => {
       const call = s.invite();
       s.to(10);
@@ -47,7 +47,7 @@ const reliable: Stories = {
     },
     { agent: { reliableProvisionals: 'supported', auth: { user: 'a', password: 'p' } } },
   ),
-  'we are called: the reliable response comes again until its PRACK, the answer waits for that': scene(
+  'UAS: retransmits a reliable response until its PRACK, and delays the answer until then': scene(
     (s) => {
       s.request('INVITE', { body: SDP, headers: ['Supported: 100rel'] });
       s.to(100);
@@ -62,7 +62,7 @@ const reliable: Stories = {
     },
     { onInvite: (call) => call.ring(180, { isReliable: true }) },
   ),
-  'we are called: a PRACK for something else is refused, none at all ends the call': scene(
+  'UAS: rejects a mismatched PRACK, and ends the call if no valid one arrives': scene(
     (s) => {
       s.request('INVITE', { body: SDP, headers: ['Require: 100rel'] });
       s.to(100);
@@ -84,7 +84,7 @@ const agreed = (refresher: string, ...more: string[]) => ({
 });
 
 const sessions: Stories = {
-  'we refresh by UPDATE at half of the interval, each time': scene(
+  'refreshes with UPDATE at half of each interval': scene(
     (s) => {
       s.onHeard = (text) => {
         if (/^(INVITE|UPDATE)/.test(text)) s.reply(text, 200, agreed('uac', 'Allow: INVITE, UPDATE'));
@@ -97,7 +97,7 @@ const sessions: Stories = {
     },
     { agent: { sessionTimer: wish } },
   ),
-  'we refresh by re-INVITE where the peer knows no UPDATE': scene(
+  'refreshes with re-INVITE if the peer does not allow UPDATE': scene(
     (s) => {
       s.onHeard = (text) => {
         if (text.startsWith('INVITE')) s.reply(text, 200, agreed('uac', 'Allow: INVITE'));
@@ -110,7 +110,7 @@ const sessions: Stories = {
     },
     { agent: { sessionTimer: wish } },
   ),
-  'the interval is too small: 422, and again with the one that is demanded (7.4)': scene(
+  'retries with the required interval after 422 (7.4)': scene(
     (s) => {
       s.onHeard = (text) => {
         if (!text.startsWith('INVITE')) return;
@@ -123,7 +123,7 @@ const sessions: Stories = {
     },
     { agent: { sessionTimer: wish } },
   ),
-  'our refresh meets glare: it is tried again in time': scene(
+  'retries a refresh in time after glare': scene(
     (s) => {
       let refreshes = 0;
       s.onHeard = (text) => {
@@ -138,7 +138,7 @@ const sessions: Stories = {
     },
     { agent: { sessionTimer: wish } },
   ),
-  'our refresh is refused each time: BYE before the session is over (10)': scene(
+  'sends BYE before the session expires if every refresh is rejected (10)': scene(
     (s) => {
       s.onHeard = (text) => {
         if (text.startsWith('INVITE')) s.reply(text, 200, agreed('uac', 'Allow: UPDATE'));
@@ -150,7 +150,7 @@ const sessions: Stories = {
     },
     { agent: { sessionTimer: wish } },
   ),
-  'the peer should refresh and does not: BYE before the session is over (10)': scene(
+  'sends BYE before the session expires if the peer does not refresh (10)': scene(
     (s) => {
       s.onHeard = (text) => {
         if (text.startsWith('INVITE')) s.reply(text, 200, agreed('uas'));
@@ -161,7 +161,7 @@ const sessions: Stories = {
     },
     { agent: { sessionTimer: wish } },
   ),
-  'we are called with less than we allow: 422': scene(
+  'UAS: rejects a too short interval with 422': scene(
     (s) => {
       s.request('INVITE', { body: SDP, headers: ['Supported: timer', 'Session-Expires: 60'] });
       s.to(10);
@@ -171,7 +171,7 @@ const sessions: Stories = {
     },
     { agent: { sessionTimer: wish } },
   ),
-  'we are called and the caller refreshes: the call lives on, and ends when it stops doing so': scene(
+  'UAS: keeps the call while the caller refreshes, and ends it when the refreshes stop': scene(
     (s) => {
       s.onHeard = answering(s, { BYE: [200] });
       const timer = ['Supported: timer', 'Session-Expires: 90;refresher=uac'];
@@ -189,7 +189,7 @@ const sessions: Stories = {
 };
 
 const offers: Stories = {
-  'glare: 491 to theirs while ours is under way, and ours again after 491 (14.1)': scene((s) => {
+  'glare: responds 491 while its own re-INVITE is pending, and retries after 491 (14.1)': scene((s) => {
     s.onHeard = answering(s, { 'INVITE 1': [200], BYE: [200] });
     const call = s.invite();
     s.to(100);
@@ -206,7 +206,7 @@ const offers: Stories = {
     call.hangUp();
     s.to(50_000);
   }),
-  'the peer has not settled its last offer: 500 with Retry-After is waited out (14.2)': scene((s) => {
+  'waits for Retry-After when a re-INVITE gets 500 (14.2)': scene((s) => {
     s.onHeard = answering(s, { 'INVITE 1': [200], BYE: [200] });
     const call = s.invite();
     s.to(100);
@@ -218,7 +218,7 @@ const offers: Stories = {
     call.hangUp();
     s.to(50_000);
   }),
-  'the peer refuses with 491 for ever: told after ten clashes in a row': scene((s) => {
+  'reports a failure after ten consecutive 491 responses': scene((s) => {
     s.onHeard = answering(s, { INVITE: [200] });
     const call = s.invite();
     s.to(100);
@@ -228,7 +228,7 @@ const offers: Stories = {
     call.hangUp();
     s.to(100_000);
   }),
-  'an UPDATE that is wanted before the ACK of their INVITE goes out after it, as an UPDATE': scene(
+  'defers an UPDATE until the ACK of an incoming re-INVITE': scene(
     (s) => {
       s.onHeard = answering(s, { UPDATE: [200] });
       s.request('INVITE', { body: SDP });
@@ -246,7 +246,7 @@ const offers: Stories = {
     },
     { onInvite: (call) => call.answer(SDP) },
   ),
-  'the 200 of our re-INVITE comes again: its ACK again': scene((s) => {
+  'resends the ACK when the 200 for a re-INVITE is retransmitted': scene((s) => {
     s.onHeard = answering(s, { INVITE: [200], BYE: [200] });
     const call = s.invite();
     s.to(100);
@@ -257,14 +257,14 @@ const offers: Stories = {
     call.hangUp();
     s.to(50_000);
   }),
-  'our re-INVITE gets 481: the peer has left, no BYE': scene((s) => {
+  'ends the call without BYE when a re-INVITE gets 481': scene((s) => {
     s.onHeard = answering(s, { 'INVITE 1': [200], 'INVITE 2': [481] });
     const call = s.invite();
     s.to(100);
     call.reinvite(SDP);
     s.to(50_000);
   }),
-  'nobody answers our INFO: the peer is lost, BYE': scene((s) => {
+  'sends BYE when an INFO gets no response': scene((s) => {
     s.onHeard = answering(s, { INVITE: [200], BYE: [200] });
     const call = s.invite();
     s.to(100);

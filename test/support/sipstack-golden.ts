@@ -1,5 +1,6 @@
-// Reads and compares transcripts: a title at the margin, its lines below, an empty line between stories. The files are
-// written by hand: a change of the stack that changes one has to be defended there, line by line.
+// Compares test scenarios with their golden transcripts. A transcript is an unindented title followed by its lines, and
+// transcripts are separated by an empty line. The files are written by hand, so every change in the stack's behavior
+// must be reviewed there.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -17,7 +18,7 @@ export function itTells(file: string, stories: Stories): void {
     it.each(Object.keys(stories))('%s', async (title) => {
       expect((await stories[title]?.())?.join('\n')).toBe(expected.get(title));
     });
-    it('has no transcript that nothing tells', () => {
+    it('has exactly one transcript for each scenario', () => {
       expect([...expected.keys()]).toEqual(Object.keys(stories));
     });
   });

@@ -1,6 +1,5 @@
-// SIP stacks without sockets: a clock moved by hand and a network of memory that loses, doubles and delays datagrams as
-// a seed or a story says. Everything is synchronous once the stacks are open, so that a whole minute of retransmissions
-// is a millisecond of test.
+// SIP stacks without sockets, on a manual clock and an in-memory network that can lose, duplicate and delay datagrams.
+// Everything is synchronous once the stacks are open, so a minute of retransmissions takes about a millisecond.
 
 import type { TimerEntry } from '../../node/base/clock.ts';
 import { createRng, type Rng } from '../../node/base/rng.ts';
@@ -12,7 +11,7 @@ export interface SimClock {
   nowMs(): number;
   at(atMs: number, callback: () => void): TimerEntry;
   cancel(entry: TimerEntry): void;
-  /** Moves time on to `atMs`, firing what is due in its order. */
+  /** Advances the clock to `atMs` and fires the due timers in order. */
   runTo(atMs: number): void;
   waiting(): number;
 }
@@ -47,11 +46,11 @@ export function createSimClock(): SimClock {
   };
 }
 
-/** What becomes of a datagram: the delays after which copies of it arrive, ms. Empty: lost. */
+/** Returns the delays in ms after which copies of a datagram arrive. An empty array means that it is lost. */
 export type Fate = (text: string, from: NetAddress, to: NetAddress) => readonly number[];
 
 export interface SimNetwork extends UdpNetwork {
-  /** Sees every datagram that is sent, with its fate. */
+  /** Called for every sent datagram, with its delivery delays. */
   onSent: (text: string, from: NetAddress, to: NetAddress, delays: readonly number[]) => void;
   fate: Fate;
   openSockets(): number;
@@ -96,7 +95,7 @@ export function createSimNetwork(clock: SimClock): SimNetwork {
   return network;
 }
 
-/** Loses, doubles and delays by chance. */
+/** Loses, duplicates and delays datagrams at random. */
 export const lossy =
   (rng: Rng, { loss = 0, duplicate = 0, delayMsMax = 50 }): Fate =>
   () => {

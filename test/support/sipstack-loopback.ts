@@ -1,6 +1,5 @@
-// SIP stacks on real sockets of the loopback interface, and the peers that tests play against them: a UDP socket and a
-// TCP or TLS connection that write and read text. Counts and events are kept; everything that was opened is closed by
-// `closeAll`.
+// SIP stacks on real loopback sockets, and raw UDP and TCP peers that exchange text with them. Counters and events are
+// recorded, and `closeAll` closes everything that was opened.
 
 import { createSocket } from 'node:dgram';
 import { connect, type Socket } from 'node:net';
@@ -20,7 +19,7 @@ export interface Endpoint {
   readonly stack: SipStack;
   readonly agent: SipAgent;
   readonly counts: Map<string, number>;
-  /** Everything that the agent's calls were told, in order. */
+  /** The events of all calls of the agent, in order. */
   readonly events: string[];
   readonly incoming: IncomingCall[];
   readonly timersWaiting: () => number;
@@ -105,8 +104,9 @@ export async function startEndpoint({
     timersWaiting: timers.waiting,
     port: stack.local.port,
     invite: (target, init = {}) => agent.invite({ target, sdp: SDP, onEvent: listen, ...init }),
-    told: (event) => until(`told ${event}, not only ${events.join(', ')}`, () => events.includes(event)),
-    counted: (kind) => until(`counted ${kind}, not only ${[...counts.keys()].join(', ')}`, () => (counts.get(kind) ?? 0) > 0),
+    told: (event) => until(`event ${event} occurs (so far: ${events.join(', ')})`, () => events.includes(event)),
+    counted: (kind) =>
+      until(`counter ${kind} is incremented (so far: ${[...counts.keys()].join(', ')})`, () => (counts.get(kind) ?? 0) > 0),
   };
 }
 
@@ -114,7 +114,7 @@ export interface Peer {
   readonly port: number;
   readonly heard: string[];
   send(text: string | Uint8Array): void;
-  /** The `index`-th thing heard that begins so. */
+  /** Waits for the `index`-th received message with this prefix. */
   hears(start: string, index?: number): Promise<string>;
 }
 
@@ -122,11 +122,11 @@ const hearing =
   (heard: readonly string[]) =>
   async (start: string, index = 0): Promise<string> => {
     const found = (): string | undefined => heard.filter((text) => text.startsWith(start))[index];
-    await until(`${start} is heard, not only ${heard.map((text) => text.split('\r\n')[0]).join(', ')}`, () => found() !== undefined);
+    await until(`${start} is received (so far: ${heard.map((text) => text.split('\r\n')[0]).join(', ')})`, () => found() !== undefined);
     return found() as string;
   };
 
-/** A UDP socket that talks to a port; `onText` may answer by itself. */
+/** Opens a UDP socket that sends to `toPort`. `onText` may send responses. */
 export async function udpPeer(toPort: number, onText: (text: string, peer: Peer) => void = () => {}): Promise<Peer> {
   const socket = createSocket('udp4');
   await new Promise<void>((resolve) => socket.bind(0, HOST, resolve));
@@ -150,7 +150,7 @@ export interface StreamPeer extends Peer {
   readonly isClosed: () => boolean;
 }
 
-/** A TCP connection to a port; what comes is cut into messages at the start lines. */
+/** Opens a TCP connection to `toPort` and splits the received stream into messages. */
 export async function tcpPeer(toPort: number): Promise<StreamPeer> {
   const socket = connect(toPort, HOST);
   await new Promise<void>((resolve) => socket.once('connect', resolve));

@@ -1,5 +1,6 @@
-// One transaction on a clock moved by hand, over a path that only writes down what is sent: the transcript says when
-// what was sent, told and forgotten. Times go up in the steps of the stack's wheel (5 ms).
+// Runs one SIP transaction on a manual clock, over a path that only records what is sent. The transcript shows when
+// messages are sent, events are reported and the transaction is removed. Time advances in the 5 ms steps of the stack's
+// timer wheel.
 
 import { type ClientOwner, ClientTransactions } from '../../node/sip/client-transactions.ts';
 import { defaultTimers } from '../../node/sip/machine.ts';
@@ -13,7 +14,7 @@ const STEP_MS = 5;
 
 export interface MachineInit {
   readonly isReliable?: boolean;
-  /** What the path says to the first sending. */
+  /** Whether the path accepts messages for sending. */
   readonly isSendable?: boolean;
 }
 
@@ -101,7 +102,7 @@ export function serverMachine(method: string, over: MachineInit = {}) {
   return {
     lines,
     to: (atMs: number) => to(atMs, () => servers.size),
-    /** The same request once more, or its ACK. */
+    /** Receives a retransmission of the request, or its ACK. */
     receive,
     respond(status: number): void {
       note(`answers ${status}`);

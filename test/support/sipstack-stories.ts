@@ -1,5 +1,5 @@
-// The transaction machines' stories, by transcript file and title. What they are expected to say stands in
-// test/golden/sip, written and changed by hand.
+// Test scenarios for the SIP transaction state machines, by transcript file and title. The expected transcripts are
+// maintained by hand in test/golden/sip.
 
 import { clientMachine, serverMachine } from './sipstack-machines.ts';
 
@@ -27,7 +27,7 @@ const server =
 
 const tcp = { isReliable: true };
 
-/** Moves on to each time and lets the status come in. */
+/** Advances to each time and delivers a response with the given status. */
 const replies =
   (...steps: readonly (readonly [atMs: number, status: number])[]) =>
   (machine: Client): void => {
@@ -39,26 +39,26 @@ const replies =
   };
 
 export const clientInvite: Stories = {
-  'nobody answers: timer A doubles, timer B ends it (17.1.1.2)': client('INVITE', (machine) => machine.to(40_000)),
-  'nobody answers over TCP: timer B alone': client('INVITE', (machine) => machine.to(40_000), tcp),
-  'the first answer comes after two repetitions: timers A and B stop, however long it rings': client(
+  'no response: timer A doubles and timer B ends the transaction (17.1.1.2)': client('INVITE', (machine) => machine.to(40_000)),
+  'no response over TCP: only timer B runs': client('INVITE', (machine) => machine.to(40_000), tcp),
+  'a first response after two retransmissions stops timers A and B, however long it rings': client(
     'INVITE',
     replies([1700, 100], [2000, 180], [36_000, 200]),
   ),
-  'a refusal is acknowledged each time it comes, until timer D (17.1.1.2)': client('INVITE', replies([100, 486], [600, 486], [1600, 486])),
-  'a refusal over TCP: acknowledged, nothing is kept (timer D is zero)': client('INVITE', replies([100, 486], [200, 486]), tcp),
-  'a 2xx that comes again goes to the user each time, until timer M (RFC 6026, 7.2)': client(
+  'every retransmitted rejection is acknowledged until timer D (17.1.1.2)': client('INVITE', replies([100, 486], [600, 486], [1600, 486])),
+  'a rejection over TCP is acknowledged and no state is kept (timer D is zero)': client('INVITE', replies([100, 486], [200, 486]), tcp),
+  'every retransmitted 2xx is passed to the user until timer M (RFC 6026, 7.2)': client(
     'INVITE',
     replies([100, 200], [600, 200], [1600, 200], [33_000, 200]),
   ),
-  'a 180 that its 200 overtook is counted and told nobody': client('INVITE', replies([100, 200], [110, 180])),
-  'a 180 that its refusal overtook': client('INVITE', replies([100, 404], [110, 180])),
-  'a refusal behind a 200 changes nothing': client('INVITE', replies([100, 200], [110, 486])),
-  'doubled provisional responses are all told: each may be of another branch': client(
+  'a 180 that arrives after its 200 is counted but not reported': client('INVITE', replies([100, 200], [110, 180])),
+  'a 180 that arrives after its rejection': client('INVITE', replies([100, 404], [110, 180])),
+  'a rejection after a 200 is ignored': client('INVITE', replies([100, 200], [110, 486])),
+  'duplicate provisional responses are all reported, because they may come from different branches': client(
     'INVITE',
     replies([100, 180], [101, 180], [200, 200]),
   ),
-  'the connection breaks while it rings': client(
+  'the connection breaks while ringing': client(
     'INVITE',
     (machine) => {
       machine.to(50);
@@ -69,10 +69,10 @@ export const clientInvite: Stories = {
     },
     tcp,
   ),
-  'it cannot be sent at all: told, but not within the call that sends it': client('INVITE', (machine) => machine.to(40_000), {
+  'a send failure is reported asynchronously': client('INVITE', (machine) => machine.to(40_000), {
     isSendable: false,
   }),
-  'given up after a CANCEL that nobody heard (9.1): what comes later belongs to nobody': client('INVITE', (machine) => {
+  'abandoned after an unanswered CANCEL (9.1): later responses match no transaction': client('INVITE', (machine) => {
     machine.to(100);
     machine.receive(180);
     machine.abandon();
@@ -81,16 +81,16 @@ export const clientInvite: Stories = {
 };
 
 export const clientOther: Stories = {
-  'nobody answers: timer E doubles up to T2, timer F ends it (17.1.2.2)': client('OPTIONS', (machine) => machine.to(40_000)),
-  'nobody answers over TCP: timer F alone': client('OPTIONS', (machine) => machine.to(40_000), tcp),
-  'a provisional response: repetitions go on at T2, timer F still runs': client('OPTIONS', replies([100, 100])),
-  'the answer comes after one repetition, and again: absorbed until timer K': client(
+  'no response: timer E doubles up to T2 and timer F ends the transaction (17.1.2.2)': client('OPTIONS', (machine) => machine.to(40_000)),
+  'no response over TCP: only timer F runs': client('OPTIONS', (machine) => machine.to(40_000), tcp),
+  'after a provisional response, retransmissions continue at T2 and timer F still runs': client('OPTIONS', replies([100, 100])),
+  'a response after one retransmission: duplicates are absorbed until timer K': client(
     'OPTIONS',
     replies([700, 200], [750, 200], [6000, 200]),
   ),
-  'a refusal ends it as a success does': client('OPTIONS', replies([100, 404])),
-  'an answer over TCP: nothing is kept (timer K is zero)': client('OPTIONS', replies([100, 200], [101, 200]), tcp),
-  'a provisional response behind the final one': client('OPTIONS', replies([100, 200], [110, 100])),
+  'a rejection ends the transaction like a success': client('OPTIONS', replies([100, 404])),
+  'a response over TCP: no state is kept (timer K is zero)': client('OPTIONS', replies([100, 200], [101, 200]), tcp),
+  'a provisional response after the final one': client('OPTIONS', replies([100, 200], [110, 100])),
   'the connection breaks': client(
     'OPTIONS',
     (machine) => {
@@ -103,7 +103,7 @@ export const clientOther: Stories = {
 };
 
 export const serverInvite: Stories = {
-  'the user is slow: 100 after 200 ms (17.2.1), and again for each repetition': server('INVITE', (machine) => {
+  'a slow user: 100 is sent after 200 ms (17.2.1) and for each retransmission': server('INVITE', (machine) => {
     machine.to(300);
     machine.receive('INVITE');
     machine.to(1500);
@@ -111,13 +111,13 @@ export const serverInvite: Stories = {
     machine.receive('INVITE');
     machine.to(5000);
   }),
-  'a repetition before anything was answered is absorbed': server('INVITE', (machine) => {
+  'a retransmission before any response is absorbed': server('INVITE', (machine) => {
     machine.to(100);
     machine.receive('INVITE');
     machine.respond(180);
     machine.to(1000);
   }),
-  'a refusal whose ACK comes: repeated by timer G until then, absorbs further ACKs until timer I': server('INVITE', (machine) => {
+  'a rejection is retransmitted by timer G until its ACK, and further ACKs are absorbed until timer I': server('INVITE', (machine) => {
     machine.respond(486);
     machine.to(700);
     machine.receive('INVITE');
@@ -128,11 +128,11 @@ export const serverInvite: Stories = {
     machine.receive('INVITE');
     machine.to(10_000);
   }),
-  'a refusal whose ACK never comes: timer G doubles up to T2, timer H ends it': server('INVITE', (machine) => {
+  'a rejection without an ACK: timer G doubles up to T2 and timer H ends the transaction': server('INVITE', (machine) => {
     machine.respond(486);
     machine.to(40_000);
   }),
-  'a refusal over TCP: no timer G, timer H still waits for the ACK': server(
+  'a rejection over TCP: no timer G, but timer H still waits for the ACK': server(
     'INVITE',
     (machine) => {
       machine.respond(486);
@@ -140,7 +140,7 @@ export const serverInvite: Stories = {
     },
     tcp,
   ),
-  'a refusal over TCP and its ACK: nothing is kept (timer I is zero)': server(
+  'an acknowledged rejection over TCP: no state is kept (timer I is zero)': server(
     'INVITE',
     (machine) => {
       machine.respond(486);
@@ -150,7 +150,7 @@ export const serverInvite: Stories = {
     },
     tcp,
   ),
-  'a 2xx: the user repeats it, repeated INVITEs are absorbed until timer L (RFC 6026, 7.1)': server('INVITE', (machine) => {
+  'the user retransmits a 2xx, and retransmitted INVITEs are absorbed until timer L (RFC 6026, 7.1)': server('INVITE', (machine) => {
     machine.respond(200);
     machine.to(500);
     machine.repeat();
@@ -158,7 +158,7 @@ export const serverInvite: Stories = {
     machine.receive('INVITE');
     machine.to(40_000);
   }),
-  'after its final response nothing more goes out': server('INVITE', (machine) => {
+  'nothing is sent after the final response': server('INVITE', (machine) => {
     machine.respond(200);
     machine.respond(180);
     machine.respond(486);
@@ -167,7 +167,7 @@ export const serverInvite: Stories = {
 };
 
 export const serverOther: Stories = {
-  'a repetition before the answer is absorbed, one after it is answered until timer J': server('OPTIONS', (machine) => {
+  'a retransmission is absorbed before the response, and gets the response afterward until timer J': server('OPTIONS', (machine) => {
     machine.to(100);
     machine.receive('OPTIONS');
     machine.respond(200);
@@ -178,14 +178,14 @@ export const serverOther: Stories = {
     machine.to(32_105);
     machine.receive('OPTIONS');
   }),
-  'a provisional response is what repetitions get meanwhile': server('OPTIONS', (machine) => {
+  'retransmissions get the provisional response until there is a final one': server('OPTIONS', (machine) => {
     machine.respond(100);
     machine.to(500);
     machine.receive('OPTIONS');
     machine.respond(404);
     machine.to(40_000);
   }),
-  'an answer over TCP: nothing is kept (timer J is zero)': server(
+  'a response over TCP: no state is kept (timer J is zero)': server(
     'OPTIONS',
     (machine) => {
       machine.respond(200);

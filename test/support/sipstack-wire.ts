@@ -1,18 +1,17 @@
-// SIP messages as the peers of the stack's tests write and read them: by hand, with nothing of our serialiser. A reply
-// is made from the request's own text, a request from few words. Parsing for what takes parsed messages is the stack's
-// own, which has tests of its own.
+// Builds and reads SIP messages as plain text for test peers, independently of our serializer. Where a test needs
+// parsed messages it uses the stack's parser, which is tested separately.
 
 import type { SipMessage, SipRequest, SipResponse } from '../../node/wire/sip/message.ts';
 import { parseSip } from '../../node/wire/sip/parse.ts';
 
 export const SDP = 'v=0\r\no=- 1 1 IN IP4 10.0.0.1\r\ns=-\r\nc=IN IP4 10.0.0.1\r\nt=0 0\r\nm=audio 4000 RTP/AVP 0\r\n';
 
-/** Value of the first header of that name; empty when there is none. */
+/** Returns the value of the first header with this name, or an empty string. */
 export const headerIn = (text: string, name: string): string => new RegExp(`^${name}: (.*)\r$`, 'm').exec(text)?.[1] ?? '';
 
 export const tagIn = (text: string, name: 'From' | 'To'): string => /;tag=([^;]+)/.exec(headerIn(text, name))?.[1] ?? '';
 
-/** 'INVITE 1' or '180 INVITE 1'. */
+/** Summarizes a message as 'INVITE 1' or '180 INVITE 1'. */
 export function brief(text: string): string {
   const [number, method] = headerIn(text, 'CSeq').split(' ');
   const status = /^SIP\/2\.0 (\d+)/.exec(text)?.[1];
@@ -20,9 +19,9 @@ export function brief(text: string): string {
 }
 
 export interface ReplyParts {
-  /** To tag, where the request has none. Empty: none. */
+  /** The To tag to add if the request has none. An empty string adds no tag. */
   readonly tag?: string;
-  /** Whole lines. */
+  /** Complete header lines. */
   readonly headers?: readonly string[];
   readonly body?: string;
 }
@@ -47,7 +46,7 @@ export function replyText(request: string, status: number, { tag = 'peer', heade
 
 export interface RequestParts {
   readonly uri?: string;
-  /** Where answers go, and Contact: host and port. */
+  /** Host and port for the Via and Contact headers. */
   readonly at?: string;
   readonly transport?: 'UDP' | 'TCP' | 'TLS';
   readonly callId?: string;
@@ -94,12 +93,12 @@ export function parsed(text: string): SipMessage {
 
 export function parsedRequest(text: string): SipRequest {
   const message = parsed(text);
-  if (message.kind !== 'request') throw new Error(`no request: ${text}`);
+  if (message.kind !== 'request') throw new Error(`not a request: ${text}`);
   return message;
 }
 
 export function parsedResponse(text: string): SipResponse {
   const message = parsed(text);
-  if (message.kind !== 'response') throw new Error(`no response: ${text}`);
+  if (message.kind !== 'response') throw new Error(`not a response: ${text}`);
   return message;
 }

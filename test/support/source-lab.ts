@@ -1,5 +1,5 @@
-// Stand-ins for metric sources on loopback. Each knows of one host, web-1, and of one sample at SAMPLE_MS of the run,
-// by a clock that may be off. They hold a client to what the vendors publish: Prometheus's "HTTP API"; Sensu Go's
+// Mock metric sources on loopback. Each has one host, web-1, with one sample at SAMPLE_MS into the run, on a clock that
+// may be skewed. They validate requests against the published documentation: Prometheus's "HTTP API"; Sensu Go's
 // "core/v2/events" and "API: pagination"; New Relic's "NerdGraph tutorial: NRQL" and "Query your change tracking data".
 
 import { once } from 'node:events';
@@ -28,7 +28,7 @@ export interface Asked {
   readonly body: string;
 }
 
-/** Null = not as documented. `atS`: the sample's time. */
+/** Returns the response body, or null for a request that violates the documentation. `atS` is the time of the sample. */
 type Api = (asked: Asked, atS: number, nowS: number) => unknown;
 
 export const nerdGraphRows = (results: unknown[]): unknown => ({ data: { actor: { account: { nrql: { results } } } } });
@@ -44,7 +44,7 @@ export const APIS: Readonly<Record<string, Api>> = {
     if (headers.authorization !== `Bearer ${KEY}`) return null;
     if (url.pathname === '/api/v1/query')
       return { status: 'success', data: { resultType: 'vector', result: [{ metric: {}, value: [nowS, '1'] }] } };
-    // It scrapes every 15 s, and so shows a rate that much later.
+    // Prometheus scrapes every 15 s, so a rate appears 15 s later.
     const shownS = body.includes('irate') ? atS + 15 : atS;
     const samples = [
       [shownS, '0.5'],
@@ -91,11 +91,11 @@ export function scratchFolder(): string {
 
 export interface LabInit {
   readonly aheadMs?: number;
-  /** Comes before the stand-in, which answers when this gives false. `count` is from 1. */
+  /** Intercepts a request. The mock responds only if this returns false. `count` starts at 1. */
   readonly instead?: (response: ServerResponse, count: number, asked: Asked) => unknown;
 }
 
-/** Waits between tries pass at once, and the deadline comes when `endTime` is called. */
+/** Starts a mock source. Retry delays elapse immediately, and the deadline expires when `endTime` is called. */
 export async function openSourceLab(name: string, { aheadMs = 0, instead = () => false }: LabInit = {}) {
   const atS = (T0_MS + SAMPLE_MS + aheadMs) / 1000;
   const asked: Asked[] = [];

@@ -1,10 +1,10 @@
-// SRTP on copies, as tests like it, and the ciphers that this machine has.
+// SRTP wrappers that copy packets instead of working in place, and the ciphers available on this machine.
 
 import { openSsl } from '../../node/media/openssl.ts';
 import { type MasterKey, SrtpReceiver, SrtpSender } from '../../node/wire/srtp.ts';
 import { type CipherMaker, portableCipher, SUITES, type Suite } from '../../node/wire/srtp-cipher.ts';
 
-/** The one of RFC 3711, B.3. */
+/** The master key and salt from RFC 3711, B.3. */
 export const keyAndSalt = Buffer.from('e1f97a0d3e018be0d64fa32c06de41390ec675ad498afeebb6960b3aabe6', 'hex');
 
 function cipherOf(who: string, suite: Suite, maker: CipherMaker) {

@@ -1,20 +1,20 @@
-// A packet network without a network, on a clock that stands still until it is moved: tests put packets in by hand and
-// read what went out. For driving the whole packet engine deterministically.
+// An in-memory packet network for driving the packet engine deterministically. Tests inject packets, advance the time
+// and count what is sent.
 
 import type { PacketNetwork, PacketSink, TurnPart } from '../../node/media/packet-batch.ts';
 import type { NetAddress } from '../../node/media/udp.ts';
 import { createAddressTable } from '../../node/media/udp-addresses.ts';
 
 export interface StillNetwork extends PacketNetwork {
-  /** A packet of `from` at the socket with this local port. */
+  /** Delivers a packet from `from` to the socket with this local port. */
   readonly receive: (localPort: number, bytes: Uint8Array, from: NetAddress, atMs: number) => void;
   readonly pass: (nowMs: number) => void;
-  /** RTP packets and others that left. */
+  /** Number of packets sent, both RTP and others. */
   readonly sentCount: () => number;
 }
 
 const PACKET_BYTES_MAX = 2_048;
-/** Where the packet lies, so that reading from 0 is noticed. */
+/** Offset of the packet in the buffer. It is nonzero to expose code that reads from offset 0. */
 const OFFSET = 64;
 
 export function createStillNetwork(): StillNetwork {

@@ -1,6 +1,6 @@
-// The artifact stores that tests run over: a folder, S3 by fauxqs in this process (lax: it checks no signature and no
-// checksum) and S3 by real Swift (strict). Each lab opens stores on a bucket that exists, at the server itself or
-// through the fault proxy, and closes all it opened.
+// Artifact stores for tests: a folder, S3 on in-process fauxqs (which checks neither signatures nor checksums) and S3
+// on a real Swift (strict). Each harness opens stores on an existing bucket, directly or through the fault proxy, and
+// closes everything that it opened.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,7 +13,7 @@ import type { ArtifactStore } from '../../node/artifacts/store.ts';
 import { type SwiftKit, startSwift } from './swift-kit.ts';
 
 export interface StoreLab {
-  /** For files of the test. */
+  /** Scratch folder for the test. */
   readonly folder: string;
   open(): ArtifactStore;
   close(): Promise<void>;
@@ -21,16 +21,16 @@ export interface StoreLab {
 
 export interface S3Lab extends StoreLab {
   readonly url: string;
-  /** Environment variables and settings in place of the good ones. */
+  /** Opens a store with overridden environment variables and settings. */
   openWith(environment: Readonly<Record<string, string>>, changes?: Partial<S3StoreInit>): ArtifactStore;
-  /** To ask the server itself. */
+  /** Client for direct requests to the server. */
   readonly client: S3Client;
   readonly bucket: string;
-  /** fauxqs takes ListParts for a get of the object. */
+  /** False for fauxqs, which treats ListParts as GetObject. */
   readonly canListParts: boolean;
 }
 
-/** The least that S3 allows, so that small files have several parts. */
+/** The minimum part size of S3, so that small files have several parts. */
 export const PART_BYTES = 5 * 1024 * 1024;
 
 export async function openDirLab(): Promise<StoreLab> {
@@ -50,7 +50,7 @@ interface Server {
 }
 
 async function startFauxqs(): Promise<Server> {
-  // Not its own start function: that one listens on every address of the machine.
+  // The start function of fauxqs is not used because it listens on all interfaces.
   const app = buildApp({ logger: false });
   const url = await app.listen({ host: '127.0.0.1', port: 0 });
   return { url, accessKeyId: 'key', secretAccessKey: 'secret', close: () => app.close() };
@@ -105,7 +105,7 @@ export const openFauxqsLab = async (): Promise<S3Lab> => openS3Lab(await startFa
 
 let swift: Promise<SwiftKit> | null = null;
 
-/** One Swift for all labs of a test file, with a bucket for each: it takes seconds to start. `closeSwift` ends it. */
+/** Opens a new bucket on the Swift instance shared by the test file, which takes seconds to start. `closeSwift` stops it. */
 export async function openSwiftLab(): Promise<S3Lab> {
   swift ??= startSwift();
   const { url, accessKeyId, secretAccessKey } = await swift;

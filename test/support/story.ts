@@ -1,6 +1,6 @@
-// A perfect little swarm for protocol stories: fixed delays, no faults but the ones a story asks for, one line of text
-// for everything a person would tell. Faulty networks, drifting clocks and checkers are the simulator's (tools/sim);
-// here the transcript itself is the expectation.
+// A small deterministic swarm for protocol tests, with fixed delays and only the faults that a test injects. It writes
+// one transcript line per notable event, and the transcript is the expectation. Faulty networks, clock drift and
+// invariant checkers belong to the simulator (tools/sim).
 
 import { createHash } from 'node:crypto';
 import { DEFAULT_TIMING, type NodeConfig } from '../../node/core/config.ts';
@@ -79,7 +79,7 @@ export interface Story {
   give(node: NodeId, event: Local): void;
   kill(node: NodeId): void;
   join(node: NodeId, over?: Partial<NodeConfig>): void;
-  /** Messages between these two are lost from now on (both ways), or pass again. */
+  /** Cuts or restores the link between two nodes, in both directions. */
   cut(a: NodeId, b: NodeId, cut: boolean): void;
 }
 
@@ -100,7 +100,7 @@ export function configOf(self: NodeId, loadNodes: number, over: Partial<NodeConf
   return { ...identity, ...swarm, seal: sealForTests, verifyOrder: (order) => order.signature[0] === 1, ...over };
 }
 
-/** One word for a report's numbers that do not matter to a story. */
+/** Formats a value as compact JSON without quotes. */
 const tell = (value: unknown): string => JSON.stringify(value).replaceAll('"', '');
 
 function describeStart(start: Start): string | null {
@@ -112,7 +112,7 @@ function describeStart(start: Start): string | null {
   return `${start.what}${claim}${claims}${load}${judge}`;
 }
 
-/** `unanswered`: what the workers of every node never answer. */
+/** `unanswered` lists the requests to which the workers never respond. */
 export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswered: readonly Start['what'][] = []): Story {
   const queue: { atMs: number; order: number; to: NodeId; event: Local }[] = [];
   const nodes = new Map<NodeId, NodeState>();
@@ -129,7 +129,7 @@ export function createStory(loadNodes: number, plan: Plan = STORY_PLAN, unanswer
   const wire = (delayMs: number, from: NodeId, to: NodeId, event: Local): void => {
     if (!cuts.has(`${from} ${to}`)) post(delayMs, to, structuredClone(event));
   };
-  /** Stands in for node/delivery: every voter that the node can reach holds all of its windows at once. */
+  /** Replaces node/delivery: every reachable voter immediately holds all of the node's windows. */
   const deliver = (id: NodeId, number: number): void => {
     const state = nodes.get(id);
     const coordinator = state?.coordinator?.node ?? null;

@@ -1,6 +1,5 @@
-// Real processes for the integration tests: the bundle, the embedded target, `quilt-swarm` commands as a user starts
-// them, and questions to running nodes over their control sockets. Everything that is started is killed at the end,
-// whatever happened.
+// Harness for integration tests with real processes: the built program, the embedded target, `quilt-swarm` commands as
+// a user runs them, and status requests over the nodes' control sockets. All started processes are killed on close.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -12,7 +11,7 @@ import { startTarget, type Target } from '../../tools/target/target.ts';
 import { builtProgram, linkProgram } from './shared-build.ts';
 import { until } from './until.ts';
 
-/** For things that take seconds on an idle machine: only says when to give up. */
+/** Timeout for operations that take seconds on an idle machine. */
 export const PATIENCE_MS = 90_000;
 
 export interface Ran {
@@ -25,27 +24,27 @@ export interface Ran {
 
 export interface SwarmKit {
   readonly folder: string;
-  /** The built program. It is everybody's, unless the kit has its own. */
+  /** Folder of the built program. It is shared between tests unless `hasOwnProgram` is set. */
   readonly dist: string;
   readonly target: Target;
-  /** Set in what is started from then on, beside this process's own environment. */
+  /** Additional environment variables for commands started afterward. */
   readonly environment: Record<string, string>;
-  /** Starts one command in the kit's folder. */
+  /** Starts a command in the harness folder. */
   start(...args: string[]): Ran;
-  /** Starts one and waits for its end. */
+  /** Starts a command and waits for it to exit. */
   run(...args: string[]): Promise<Ran & { readonly code: number }>;
-  /** Writes a scenario and answers its path; `rampS` up, `holdS`, and down again. */
+  /** Writes a scenario that ramps up for `rampS` and holds for `holdS`, and returns its path. */
   scenario(name: string, parts: ScenarioParts): string;
-  /** Newest run folder. */
+  /** Returns the newest run folder. */
   runFolder(): string;
   /**
-   * The picture of the node with this data folder; null while nobody answers. `merged`: the coordinator's, through that
-   * node.
+   * Returns the status of the node with this data folder, or null if it does not respond. With `merged`, the node
+   * returns the coordinator's view.
    */
   status(dataFolder: string, merged?: boolean): Promise<StatusView | null>;
   untilStatus(dataFolder: string, what: string, holds: (status: StatusView) => boolean, merged?: boolean): Promise<StatusView>;
   pidOf(dataFolder: string): number;
-  /** Command lines of processes that have to do with this kit. */
+  /** Returns the command lines of the processes that belong to this harness. */
   processes(): string[];
   close(): Promise<void>;
 }
@@ -55,7 +54,7 @@ export interface ScenarioParts {
   readonly rampS?: number;
   readonly holdS: number;
   readonly threshold?: string;
-  /** Instead of the embedded target. */
+  /** Target URL to use instead of the embedded target. */
   readonly url?: string;
 }
 
@@ -88,10 +87,10 @@ deadline: ${holdS < 120 ? 2 : 5}m
 `;
 }
 
-/** Told to everything that a kit starts, so that it is found whatever it is called. */
+/** Environment variable set for every started process, so that it can be found regardless of its name. */
 const KIT_VARIABLE = 'QUILT_TEST_KIT';
 
-/** Processes that a kit with this folder has started, and those that have it in their command line. */
+/** Returns the processes started by the harness with this folder, or with the folder in their command line. */
 function processesWith(mark: string): string[] {
   const found: string[] = [];
   for (const name of readdirSync('/proc')) {
@@ -104,13 +103,13 @@ function processesWith(mark: string): string[] {
         commandLine.includes(mark) || readFileSync(join('/proc', name, 'environ'), 'utf8').includes(`${KIT_VARIABLE}=${mark}\0`);
       if (isOurs && commandLine !== '') found.push(`${name} ${commandLine}`);
     } catch {
-      // It ended meanwhile.
+      // The process has exited.
     }
   }
   return found;
 }
 
-/** `hasOwnProgram`: a copy that the test may change. */
+/** With `hasOwnProgram`, the harness uses a copy of the program that the test may modify. */
 export async function createSwarmKit({ hasOwnProgram = false } = {}): Promise<SwarmKit> {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-kit-'));
   const bundle = hasOwnProgram ? join(folder, 'dist', 'quilt-swarm.mjs') : await builtProgram();

@@ -1,4 +1,4 @@
-// Windows of a small swarm with every kind of row, and rules that merge them: for tests of merged windows.
+// Fixtures for tests of merged windows: windows with every kind of row, and merge rules.
 
 import { MACHINE_ROW } from '../../node/report/machine-rows.ts';
 import type { MergeRules, NodeWindow } from '../../node/report/merge-windows.ts';
@@ -15,7 +15,7 @@ export const framed = (node: string, window: Window): NodeWindow => ({
   frame: { number: window.number, payload: encodeWindow(window) },
 });
 
-/** `variant` chooses the values of the rows that a sketch cannot describe. */
+/** `variant` selects the values of the rows that a sketch cannot describe. */
 export function fullWindow(sketch: WindowSketch, variant: number): Window {
   const window = makeWindow(sketch);
   const tags = { group: 'viewers' };
@@ -34,6 +34,6 @@ export function fullWindow(sketch: WindowSketch, variant: number): Window {
   return { ...window, series: [...window.series, ...rows] };
 }
 
-/** A second of a node with load and three requests. */
+/** Returns a one-second window with load and three requests. */
 export const busyWindow = (node: string, number: number): NodeWindow =>
   framed(node, fullWindow({ number, durations: { viewers: [number, 20, 30] }, load: [{ active: 2, owned: 2, claims: ['0.1'] }] }, number));

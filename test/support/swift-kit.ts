@@ -1,7 +1,6 @@
-// Real Swift with its S3 API from Debian's packages, on loopback ports of its own, in a folder of its own: proxy,
-// account, container and object server and memcached as plain processes. The strict S3 store of the tests: it checks
-// signatures, Content-MD5 and the signed hash of the body. Swift reads /etc/swift/swift.conf whatever it is told, which
-// the packages bring. Everything ends with `close`.
+// Runs a real Swift with its S3 API from Debian's packages, as plain processes on loopback ports in a temporary folder.
+// It is the strict S3 store of the tests: it checks signatures, Content-MD5 and the signed payload hash. Swift always
+// reads /etc/swift/swift.conf, which the packages install.
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -20,15 +19,15 @@ export interface SwiftKit {
 }
 
 const SERVERS = ['account', 'container', 'object'] as const;
-/** The one that Debian's packages are for, whatever else is on the path. */
+/** Debian's packages are installed for this interpreter, which may not be the first on the PATH. */
 const DEBIAN_PYTHON = '/usr/bin/python3';
 const PROGRAMS = ['setpriv', 'swift-proxy-server', ...SERVERS.map((name) => `swift-${name}-server`), 'memcached'];
 
 const PACKAGES = 'swift-proxy swift-account swift-container swift-object memcached';
 
-/** Asked for with `npm run test:swift`: it costs as much as both other stores together. */
+/** Swift tests run only with `npm run test:swift`, because they take as long as both other stores together. */
 export function needSwift(): Need {
-  if (process.env.QUILT_TEST_SWIFT === undefined) return needFor('npm run test:swift runs it');
+  if (process.env.QUILT_TEST_SWIFT === undefined) return needFor('run with npm run test:swift');
   const missing = declarePrograms(...PROGRAMS);
   if (!existsSync('/etc/swift/swift.conf')) missing.push('/etc/swift/swift.conf');
   if (missing.length > 0) throw new Error(`${missing.join(', ')} not found: apt-get install --no-install-recommends ${PACKAGES}`);
@@ -50,7 +49,7 @@ pipeline = ${name}-server
 use = egg:swift#${name}
 `;
 
-/** What `swift-ring-builder` does (create 2 1 1, add, rebalance), for all rings by one Python. */
+/** Equivalent to `swift-ring-builder` (create 2 1 1, add, rebalance) for all rings, in one Python process. */
 const RING_SCRIPT = `
 import sys
 from swift.common.ring import RingBuilder
@@ -95,7 +94,7 @@ export async function startSwift(): Promise<SwiftKit> {
   const started: ChildProcess[] = [];
   const log = openSync(join(folder, 'log'), 'a');
   const start = (program: string, ...args: string[]): void => {
-    // Whatever becomes of the test, they end with its process.
+    // The parent-death signal ensures that the servers exit with the test process.
     started.push(spawn('setpriv', ['--pdeathsig', 'KILL', program, ...args], { stdio: ['ignore', log, log], cwd: folder }));
   };
   const memcachePort = await freePort();
@@ -125,7 +124,7 @@ export async function startSwift(): Promise<SwiftKit> {
     const auth = await fetch(`${url}/auth/v1.0`, { headers }).catch(() => null);
     const token = auth?.headers.get('x-auth-token') ?? null;
     if (token === null) return false;
-    // An object needs all four servers.
+    // Storing an object exercises all four servers.
     for (const path of ['', '/ready', '/ready/object']) {
       const method = path === '' ? 'GET' : 'PUT';
       const answer = await fetch(`${url}/v1/AUTH_test${path}`, { method, headers: { 'x-auth-token': token } }).catch(() => null);
@@ -134,7 +133,7 @@ export async function startSwift(): Promise<SwiftKit> {
     return true;
   };
   try {
-    await until('Swift answers', answers, 100_000);
+    await until('Swift responds', answers, 100_000);
   } catch (error) {
     await close();
     throw error;

@@ -1,5 +1,5 @@
-// A handful of nodes that only exchange logs: anti-entropy (sync.ts) without elections, runs or gossip, on a network
-// that may lose what the test says. Time goes in steps of 10 ms; what is sent in one step arrives in the next.
+// A few nodes that only exchange logs by anti-entropy (sync.ts), without elections, runs or gossip. The test chooses
+// which messages are lost. Time advances in 10 ms steps, and a message arrives in the step after it is sent.
 
 import { receive } from '../../node/core/append.ts';
 import { noEffects } from '../../node/core/events.ts';
@@ -13,9 +13,9 @@ const STEP_MS = 10;
 
 export interface SyncNet {
   readonly states: Map<NodeId, NodeState>;
-  /** Messages sent so far, by sender and in all; entries carried in them. */
+  /** Number of messages sent by each node. */
   readonly sent: Map<NodeId, number>;
-  /** Entries and elements of version vectors that each node sent or received. */
+  /** Number of entries and version vector elements that each node sent or received. */
   readonly carried: Map<NodeId, number>;
   readonly counts: { messages: number; entries: number };
   run(ms: number, lose?: (from: NodeId, to: NodeId) => boolean): void;
@@ -26,7 +26,7 @@ function elementsOf(message: Message): number {
   return Object.keys(message.type === 'have' ? message.have : message.type === 'want' ? message.after : {}).length;
 }
 
-/** `reach`: whom each node is connected with at first; further connections come from its own dialling. */
+/** `reach` returns the initial peers of a node. Further connections result from its own dialing. */
 export function createSyncNet(logs: Readonly<Record<NodeId, readonly Entry[]>>, reach: (node: NodeId) => readonly NodeId[]): SyncNet {
   const states = new Map<NodeId, NodeState>();
   const sent = new Map<NodeId, number>();

@@ -1,5 +1,5 @@
-// A terminal of our H.323 stack for tests that call the embedded target or a scripted peer: it keeps the events of its
-// calls, and waits for them.
+// An H.323 terminal for tests that call the embedded target or a scripted peer. It records the events of its calls and
+// can wait for them.
 
 import { wallNowMs } from '../../node/adapters/clock.ts';
 import type { ChannelKind, LocalMedia } from '../../node/h323/control/types.ts';
@@ -24,12 +24,12 @@ export const SLOW: Procedures = { isFastConnect: false, isTunnelling: false, isE
 export const TUNNELLED: Procedures = { ...SLOW, isTunnelling: true };
 export const FAST: Procedures = { isFastConnect: true, isTunnelling: true, isEarlyH245: true };
 
-/** Not the target's. */
+/** Differs from the target's seed. */
 const SEED = 2;
 let draws = 0;
 
 const nowMs = (): number => performance.now();
-/** Nothing runs out or is sent twice because the machine is slow. */
+/** Long timers, so that a slow machine causes no timeouts or retransmissions. */
 const PATIENT = { connectMs: 60_000, setupMs: 60_000, controlMs: 60_000, rasMs: 60_000 };
 
 function onFault(error: unknown): never {
@@ -39,7 +39,7 @@ function onFault(error: unknown): never {
 export const realTimers = () => createTimers({ nowMs, onFired() {}, onFault });
 export const udpNetwork = () => createUdpNetwork({ nowMs, kind: 'dgram' });
 
-/** Every kind on the same port, as a worker has it. */
+/** Puts all media kinds on the same port, as a worker does. */
 export function mediaAt(port: number, audio = 'PCMU', video?: string): LocalMedia {
   const place = { rtp: { host: HOST, port }, rtcp: { host: HOST, port: port + 1 } };
   const picture = video === undefined ? null : { ...place, codecs: [video], bitsPerSecond: 384_000 };
@@ -92,7 +92,7 @@ export function watch(call: H323Call, events: readonly CallEvent[]) {
   async function waitFor<Found>(what: string, look: () => Found | undefined): Promise<Found> {
     await until(what, () => (look() ?? find('failed') ?? find('ended')) !== undefined);
     const found = look();
-    if (found === undefined) throw new Error(`no ${what}, but ${JSON.stringify(events)}`);
+    if (found === undefined) throw new Error(`expected ${what}, but got ${JSON.stringify(events)}`);
     return found;
   }
   return {

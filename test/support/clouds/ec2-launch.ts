@@ -1,7 +1,6 @@
-// RunInstances of the made-up EC2: client tokens that give the same machines again or refuse another request, 16 KB of
-// user data, images that fit the type, quotas by virtual processors, capacity by market, type and zone, part of an
-// order when that is all there is. A spot request is one-time or it is refused: a persistent one would launch again
-// what was ended.
+// RunInstances of the mock EC2. It enforces client token idempotency, the 16 KB user data limit, image architectures,
+// vCPU quotas and capacity per market, type and zone, and may fulfill a request partially. Only one-time spot requests
+// are accepted, because a persistent one would relaunch terminated instances.
 
 import { DEFAULT_VPC, type FakeInstance, type FakeSubnet, MACHINE_TYPES, type Region, tagsFor } from './ec2-region.ts';
 import { Ec2Error, type Input, part, parts, text, texts } from './ec2-wire.ts';
@@ -14,7 +13,7 @@ const PARAMETERS: Readonly<Record<string, string>> = {
 const TAGGED = ['instance', 'volume', 'network-interface', 'spot-instances-request'];
 
 const KEPT = [{ deviceName: '/dev/sdf', ebs: { volumeSize: '100', deleteOnTermination: 'false' } }];
-/** By name, as they are on the wire. */
+/** Launch templates by name, in wire format. */
 const TEMPLATES: Readonly<Record<string, Input>> = {
   ours: {},
   'lt-0123456789abcdef0': {},
@@ -100,7 +99,7 @@ function checkRequest(region: Region, input: Input, images: Readonly<Record<stri
     throw new Ec2Error('InvalidParameterValue', `The subnet is in ${subnet.zone} and not in ${zone}`);
 }
 
-/** Null = the default one. */
+/** Returns the requested subnet, or null for the default subnet. */
 function subnetOf(region: Region, input: Input): FakeSubnet | null {
   const [id = ''] = parts(input, 'NetworkInterface').map((each) => text(each, 'SubnetId'));
   if (id === '') return null;
@@ -126,7 +125,7 @@ function make(region: Region, input: Input): readonly FakeInstance[] {
   const wanted = subnetOf(region, input)?.zone ?? text(part(input, 'Placement'), 'AvailabilityZone');
   const market = isSpot ? 'spot' : 'on-demand';
   const room = (zone: string): number => region.capacity.get(`${market}/${type}/${zone}`) ?? Number.POSITIVE_INFINITY;
-  // Without a zone EC2 takes the one with the most room.
+  // If no zone is given, EC2 picks the one with the most capacity.
   const zone = wanted === '' ? zones.map((letter) => region.name + letter).reduce((a, b) => (room(b) > room(a) ? b : a)) : wanted;
   const size = Math.min(max, room(zone));
   if (size < min)

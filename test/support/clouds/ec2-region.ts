@@ -1,7 +1,6 @@
-// What one region of the made-up EC2 holds, and how it changes as the hand-moved clock goes on: machines that are
-// pending, seen late, and slow to go; groups that are held by their machines; addresses; tokens with the request that
-// they stood for. Strict where emulators are lax: see ec2.ts. It decides nothing about the wire; an action is a
-// function from input to output or an Ec2Error.
+// The state of one region of the mock EC2, driven by a manual clock: instances that start, appear and terminate with
+// delays, security groups, addresses, volumes and client tokens. It is independent of the wire format; an action maps
+// input to output or throws an Ec2Error. See ec2.ts for what the mock enforces.
 
 import { Ec2Error, type Input, parts, text } from './ec2-wire.ts';
 
@@ -21,7 +20,7 @@ export interface FakeInstance {
   readonly request: Input;
   endedMs: number | null;
 }
-/** What stands behind the instances, where they are more than a row: told of each that begins, and that is ended. */
+/** Backs mock instances with something real, and is notified when one starts or terminates. */
 export interface InstanceHost {
   start(instance: FakeInstance): void;
   end(instance: FakeInstance): void;
@@ -45,18 +44,18 @@ export interface FakeAddress {
   association: { readonly id: string; readonly instanceId: string } | null;
 }
 
-/** A disk that its machine leaves behind. */
+/** A volume that outlives its instance. */
 export interface FakeVolume {
   readonly id: string;
   readonly instanceId: string;
   readonly tags: Tags;
 }
 
-/** A machine runs this long after it was asked for, */
+/** Time from the launch request until an instance is running. */
 const BOOT_MS = 12_000;
-/** is not shown before this, */
+/** Time until a new instance appears in API responses. */
 const SEEN_MS = 3_000;
-/** and is gone this long after it was ended. */
+/** Time from the terminate request until an instance is terminated. */
 const GOING_MS = 30_000;
 const GROUP_SEEN_MS = 1_500;
 const ZONES = ['a', 'b', 'c'];
@@ -70,11 +69,11 @@ export const MACHINE_TYPES: Readonly<Record<string, { cores: number; architectur
 };
 
 export interface Limits {
-  /** Virtual processors of each market. */
+  /** vCPU quotas for on-demand and spot instances. */
   cores: number;
   spotCores: number;
   addresses: number;
-  /** The most that a page has, whatever is asked for. */
+  /** Maximum page size, regardless of MaxResults. */
   page: number;
 }
 
@@ -87,13 +86,13 @@ export class Region {
   readonly groups = new Map<string, FakeGroup>();
   readonly addresses = new Map<string, FakeAddress>();
   readonly volumes = new Map<string, FakeVolume>();
-  /** Besides those of the default network, which have no names here. */
+  /** Subnets outside the default VPC, whose subnets are not modeled. */
   readonly subnets = new Map<string, FakeSubnet>();
   readonly tokens = new Map<string, { readonly request: string; readonly ids: readonly string[] }>();
   readonly limits: Limits = { cores: 2000, spotCores: 2000, addresses: 5, page: 1000 };
-  /** Machines that a place still gives; what is not in it has no end. Key: market/type/zone. */
+  /** Remaining capacity in instances, keyed by market/type/zone. A missing key means unlimited. */
   readonly capacity = new Map<string, number>();
-  /** Machines launched while this is set end before they are seen, with this reason. */
+  /** If set, new instances terminate with this reason before they are listed. */
   stillborn = '';
   bootMs = BOOT_MS;
   seenMs = SEEN_MS;
@@ -129,7 +128,7 @@ export class Region {
   isGroupSeen({ madeMs }: FakeGroup): boolean {
     return this.clock() - madeMs >= GROUP_SEEN_MS;
   }
-  /** Not on their way out, and not to be. */
+  /** Returns the instances that are neither terminating nor scheduled to terminate. */
   alive(): FakeInstance[] {
     return [...this.instances.values()].filter(({ endedMs }) => endedMs === null);
   }
@@ -140,7 +139,7 @@ export class Region {
     for (const address of this.addresses.values()) if (address.association?.instanceId === instance.id) address.association = null;
   }
 
-  /** An instance that an action may name: seen, and its id well-formed. */
+  /** Returns the instance, or throws if its ID is malformed or it is not visible yet. */
   known(id: string): FakeInstance {
     if (!/^i-([0-9a-f]{8}|[0-9a-f]{17})$/.test(id)) throw new Ec2Error('InvalidInstanceID.Malformed', `Invalid id: "${id}"`);
     const instance = this.instances.get(id);
@@ -161,7 +160,7 @@ export class Region {
     return address;
   }
 
-  /** A machine that somebody else launched. */
+  /** Adds an instance that does not belong to quilt-swarm, and returns its ID. */
   addStranger(): string {
     const id = this.id('i');
     const tags = new Map([['Name', 'not ours']]);
@@ -175,13 +174,13 @@ export class Region {
     return instance === undefined || this.stateOf(instance) === 'terminated' ? 'available' : 'in-use';
   }
 
-  /** What an account pays for: machines that have not gone, addresses and disks, and groups besides. */
+  /** Returns the IDs of all remaining instances, security groups, addresses and volumes. */
   leftovers(): readonly string[] {
     return [...this.alive().map(({ id }) => id), ...this.groups.keys(), ...this.addresses.keys(), ...this.volumes.keys()];
   }
 }
 
-/** Tags for one kind of thing; a kind that is not made by this action is refused, as EC2 does. */
+/** Returns the tags for one resource type. Like EC2, rejects a type that the action does not create. */
 export function tagsFor(input: Input, kind: string, allowed: readonly string[]): Tags {
   for (const specification of parts(input, 'TagSpecification')) {
     const type = text(specification, 'ResourceType');
@@ -199,8 +198,8 @@ export function tagsFor(input: Input, kind: string, allowed: readonly string[]):
 }
 
 /**
- * Only the filters that are used here; another one is refused, so that a misspelt name cannot match everything. `fields`:
- * what this kind of thing can be asked for besides its tags.
+ * Evaluates the filters of a request. Unknown filters are rejected so that a misspelled name cannot match everything.
+ * `fields` holds the filterable attributes other than tags.
  */
 export function hasFilters(input: Input, tags: Tags, fields: Readonly<Record<string, string>> = {}): boolean {
   return parts(input, 'Filter').every((filter) => {
@@ -214,7 +213,7 @@ export function hasFilters(input: Input, tags: Tags, fields: Readonly<Record<str
   });
 }
 
-/** One page, and the token of the next; a token is good for the same question only as far as its number goes. */
+/** Returns one page and the token of the next. The token encodes only an offset. */
 export function pageOf<Item>(input: Input, all: readonly Item[], pageMax: number): { items: readonly Item[]; nextToken?: string } {
   const asked = text(input, 'MaxResults') === '' ? pageMax : Number(text(input, 'MaxResults'));
   if (!Number.isInteger(asked) || asked < 5 || asked > 1000)

@@ -1,6 +1,6 @@
-// The wire of EC2's query protocol, from the vendor's side: a form-encoded body becomes nested values
-// ("Filter.1.Value.2=x"), and an answer becomes XML, where a list is a tag with `item`s. Source: "Query API for Amazon
-// EC2" and the names in the vendor's API model. What the values mean is ec2-region.ts.
+// The server side of the EC2 Query protocol. It parses a form-encoded body ("Filter.1.Value.2=x") into nested values
+// and serializes responses as XML, with lists as `item` elements. Sources: "Query API for Amazon EC2" and the names in
+// the AWS API model.
 
 export type Wire = string | readonly Wire[] | { readonly [key: string]: Wire | undefined };
 export interface Input {
@@ -21,7 +21,7 @@ interface Node {
   [key: string]: Node | string;
 }
 
-/** Numbered keys become lists in the order of their numbers. */
+/** Parses a form-encoded body. Numbered keys become arrays in numeric order. */
 export function readForm(body: string): Input {
   const root: Node = {};
   for (const [name, value] of new URLSearchParams(body)) {
@@ -71,13 +71,13 @@ export function errorXml({ code, message }: Ec2Error, requestId: string): string
 export const text = (input: Input, key: string): string => {
   const value = input[key];
   if (value === undefined) return '';
-  if (typeof value !== 'string') throw new Ec2Error('InvalidParameterValue', `${key} is not a text`);
+  if (typeof value !== 'string') throw new Ec2Error('InvalidParameterValue', `${key} is not a string`);
   return value;
 };
 export const texts = (input: Input, key: string): readonly string[] => {
   const value = input[key] ?? [];
   if (!Array.isArray(value) || !value.every((each) => typeof each === 'string'))
-    throw new Ec2Error('InvalidParameterValue', `${key} is not a list of texts`);
+    throw new Ec2Error('InvalidParameterValue', `${key} is not a list of strings`);
   return value as readonly string[];
 };
 export const parts = (input: Input, key: string): readonly Input[] => {

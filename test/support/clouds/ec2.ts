@@ -1,9 +1,8 @@
-// A made-up EC2 over HTTP on loopback, for the vendor's own library and any other client of the query API. Stricter
-// than the emulators that can be had: client tokens give the same machines or IdempotentParameterMismatch; user data
-// has its 16 KB; states change by a clock that the test moves, and new things are seen late; capacity, quotas, a bucket
-// of requests; malformed ids; pages; unknown parameters are refused; a request without a signature of a known key for
-// its region is refused (that there is one, not that it is right: the vendor's library makes it). Any call can be made
-// to fail, before or after it was carried out, and the launcher can be cut off for good after the k-th call.
+// A mock EC2 on loopback HTTP for the AWS SDK and any other Query API client, stricter than the available emulators. It
+// enforces client tokens, the user data limit, capacity, quotas, rate limits, ID formats, pagination and known
+// parameters, and new resources appear late on a clock that the test advances. A request needs a well-formed signature
+// with a known key and region, but the signature itself is not verified. Any call can be made to fail before or after
+// it executes, and the client can be cut off after the k-th call.
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { ACTIONS } from './ec2-actions.ts';
@@ -11,24 +10,24 @@ import { Region } from './ec2-region.ts';
 import { answerXml, Ec2Error, errorXml, type Input, readForm, text } from './ec2-wire.ts';
 
 export const KEY_ID = 'AKIDEXAMPLE';
-/** Of another account, which has nothing. */
+/** Access key of a second, empty account. */
 export const OTHER_KEY_ID = 'AKIDOTHER';
 export const ACCOUNTS: Readonly<Record<string, string>> = { [KEY_ID]: '111122223333', [OTHER_KEY_ID]: '444455556666' };
 const REGIONS = ['us-east-1', 'eu-central-1'];
-/** As nginx writes it: no XML. */
+/** An error page from nginx, which is not XML. */
 export const PROXY_PAGE = '<html><body><center><h1>502 Bad Gateway</h1></center><hr><center>nginx</center></body></html>';
 const BODY_BYTES_MAX = 1_048_576;
-/** Requests of the account in a row, and how many come back in a second of the clock. */
+/** Token bucket for the account's requests: burst size and refill per second of the mock clock. */
 const BUCKET = { size: 60, refillPerS: 5 };
 
 export interface Fault {
-  /** Null = whichever comes next. */
+  /** The action that fails, or null for any action. */
   readonly action: string | null;
   times: number;
-  /** 'drop' = the connection is cut; 'page' = something on the way answers with a page of its own. */
+  /** An EC2 error code, 'drop' to close the connection, or 'page' for an error page from a proxy. */
   readonly code: string | 'drop' | 'page';
   readonly status?: number;
-  /** 'after' = it was done and the answer is lost or wrong. */
+  /** With 'after', the action executes but its response is lost or replaced. */
   readonly when?: 'before' | 'after';
 }
 
@@ -36,20 +35,20 @@ export interface FakeEc2 {
   readonly url: string;
   readonly region: (name: string) => Region;
   readonly faults: Fault[];
-  /** Names of the permissions that calls so far have needed. */
+  /** The IAM permissions that the calls so far have required. */
   readonly used: Set<string>;
   readonly denied: Set<string>;
-  /** Actions in the order of their arrival, those that were refused too. */
+  /** Actions in order of arrival, including rejected ones. */
   readonly log: string[];
   nowMs(): number;
-  /** Its answers are dated by this and not by `nowMs`: for programs that run by the real clock. */
+  /** Sets the source of the Date header instead of `nowMs`, for programs that use the real clock. */
   dateBy(dateMs: () => number): void;
   advance(ms: number): void;
-  /** After so many more calls have been carried out, the answer of the last and all others are lost. */
+  /** Executes this many more calls, then drops the response to the last one and all later requests. */
   cutAfter(calls: number): void;
   isCut(): boolean;
   mend(): void;
-  /** Before the call of this number in the log is carried out. */
+  /** Runs `act` just before the call with this number in the log executes. */
   atCall(call: number, act: () => void): void;
   close(): Promise<void>;
 }
@@ -117,7 +116,7 @@ interface Context extends Pick<FakeEc2, 'faults' | 'used' | 'denied' | 'log'> {
   readonly account: Account;
   readonly acts: ReadonlyMap<number, () => void>;
   readonly regions: ReadonlyMap<string, Region>;
-  /** Of the other account. */
+  /** Regions of the second account. */
   readonly others: ReadonlyMap<string, Region>;
 }
 
@@ -144,7 +143,7 @@ async function answer(context: Context, request: IncomingMessage, response: Serv
     if (fault?.code === 'page') {
       return void response.writeHead(502, { 'content-type': 'text/html' }).end(PROXY_PAGE);
     }
-    if (fault !== undefined) throw new Ec2Error(fault.code, 'as the test asked', fault.status ?? 400);
+    if (fault !== undefined) throw new Ec2Error(fault.code, 'injected by the test', fault.status ?? 400);
     const output = carryOut(context, action, input, request);
     if (account.callsLeft === 0) return void request.socket.destroy();
     response.writeHead(200, headers).end(answerXml(action, output, requestId));
@@ -178,7 +177,7 @@ function carryOut({ account, regions, others, used, denied }: Context, action: s
   if (needed.some((permission) => denied.has(permission)))
     throw new Ec2Error('UnauthorizedOperation', `You are not authorized to perform this operation: ${action}`, 403);
   if (input.DryRun !== 'true') return entry.run(region, input);
-  // RunInstances checks its parameters before it says what it would have done; the others here have nothing to check.
+  // RunInstances validates its parameters in a dry run. The other actions have nothing to validate.
   if (action === 'RunInstances') entry.run(region, input);
   throw new Ec2Error('DryRunOperation', 'Request would have succeeded, but DryRun flag is set.', 412);
 }
@@ -195,17 +194,17 @@ function permissionsOf(action: string, input: Input): readonly string[] {
   ];
 }
 
-/** From the scope of the signature, which is also where EC2 takes it from. */
+/** Reads the key ID and region from the credential scope of the signature, as EC2 does. */
 function signerOf(request: IncomingMessage): { readonly keyId: string; readonly region: string } {
   const { authorization = '' } = request.headers;
   if (authorization === '') throw new Ec2Error('MissingAuthenticationToken', 'Request is missing Authentication Token', 403);
   const pattern =
     /^AWS4-HMAC-SHA256 Credential=([^/]+)\/\d{8}\/([^/]+)\/(?:ec2|sts)\/aws4_request, SignedHeaders=([\w;-]+), Signature=[0-9a-f]{64}$/;
   const [, keyId, region = '', signed = ''] = pattern.exec(authorization) ?? [];
-  if (keyId === undefined) throw new Ec2Error('IncompleteSignature', 'the Authorization header has not the form of Signature Version 4');
+  if (keyId === undefined) throw new Ec2Error('IncompleteSignature', 'the Authorization header is not in Signature Version 4 format');
   if (ACCOUNTS[keyId] === undefined) throw new Ec2Error('AuthFailure', 'AWS was not able to validate the provided access credentials', 401);
   if (!signed.split(';').includes('host') || !/^\d{8}T\d{6}Z$/.test(String(request.headers['x-amz-date'])))
-    throw new Ec2Error('IncompleteSignature', 'host and x-amz-date belong to the signature');
+    throw new Ec2Error('IncompleteSignature', 'host and x-amz-date must be signed');
   return { keyId, region };
 }
 

@@ -1,4 +1,4 @@
-// What the tests of the GCE cloud share: the cloud over a fake, and an order that is right.
+// Shared helpers for the GCE tests: a provider connected to the mock, and a valid launch request.
 
 import type { Cloud, Instance, LaunchOrder } from '../../../bootstrap/cloud.ts';
 import { cloudType } from '../../../bootstrap/clouds/gce/index.ts';

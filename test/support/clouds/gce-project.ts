@@ -1,8 +1,7 @@
-// What a project at Google holds, for the fake of its API (gce.ts): machines, addresses, firewall rules and the
-// operations that change them, on a clock that the test moves. Stricter than it need be: names, labels, request ids,
-// sizes and scheduling are refused as the documentation of the v1 API says. Machines end after maxRunDuration; quotas
-// and zones without capacity fail the operation and not the call, as with Google. Nothing here knows HTTP, and nothing
-// is taken from the client under test.
+// The state of a project in the mock GCE (gce.ts): instances, addresses, firewall rules and operations, on a clock that
+// the test advances. Names, labels, request IDs, sizes and scheduling are validated as documented for the v1 API. As in
+// GCE, instances are deleted after maxRunDuration, and quota or capacity errors fail the operation rather than the
+// call. This file is independent of HTTP and of the client under test.
 
 export type Json = Record<string, unknown>;
 
@@ -25,7 +24,7 @@ export interface FakeOperation extends Json {
 interface Pending {
   readonly operation: FakeOperation;
   readonly doneAtMs: number;
-  /** Takes effect; the answer is the operation's error. */
+  /** Applies the operation and returns its error, if any. */
   readonly finish: () => Json | null;
 }
 
@@ -35,9 +34,9 @@ export interface FakeMachine {
   readonly type: string;
   readonly isSpot: boolean;
   status: string;
-  /** When Google deletes it; null once somebody stopped it. */
+  /** Time at which GCE deletes the instance, or null once it has been stopped. */
   endsAtMs: number | null;
-  /** Looks at lists that do not show it yet. */
+  /** Number of list calls that still omit the instance. */
   hiddenLooks: number;
 }
 
@@ -52,19 +51,19 @@ const CORES: Readonly<Record<string, number>> = {
   'z3-highmem-14-standardlssd': 14,
   'z3-highmem-88-standardlssd': 88,
 };
-/** Shares its network with the project of the tests. */
+/** The Shared VPC host project of the test project. */
 export const HOST_PROJECT = 'host-123456';
-/** By the project that they, and rules for them, belong to. */
+/** Networks by the project that owns them and their firewall rules. */
 export const NETWORKS: Readonly<Record<string, string>> = {
   'lab-123456': 'global/networks/default',
   [HOST_PROJECT]: `projects/${HOST_PROJECT}/global/networks/shared`,
 };
-/** The one of each project. */
+/** The subnetwork of each project. */
 export const SUBNETWORKS: Readonly<Record<string, string>> = {
   'lab-123456': 'regions/us-central1/subnetworks/default',
   [HOST_PROJECT]: 'regions/us-central1/subnetworks/shared',
 };
-/** Those of Ubuntu are small; a disk must have room for its image. */
+/** Returns the size of an image, which is the minimum size of its boot disk. */
 export const imageGb = (path: string): number => (path.startsWith('projects/ubuntu-os-cloud/') ? 10 : 50);
 export const IMAGES = ['projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-amd64', 'projects/lab-123456/global/images/own'];
 const OPERATION_MS = 3_000;
@@ -87,23 +86,23 @@ export class GoogleProject {
   readonly addresses = new Map<string, Json & { name: string; address: string; region: string }>();
   readonly firewalls = new Map<string, Json & { name: string }>();
   readonly operations = new Map<string, FakeOperation>();
-  /** `zone type market`; a missing part stands for all. */
+  /** Exhausted capacity as `zone type market`. An omitted part matches all values. */
   readonly exhausted = new Set<string>();
   readonly quotas: Record<string, number> = { CPUS: 200, PREEMPTIBLE_CPUS: 0, INSTANCES: 100, STATIC_ADDRESSES: 8, IN_USE_ADDRESSES: 100 };
-  /** Of all regions together. */
+  /** vCPU quota across all regions. */
   coresMax = 400;
-  /** Zones whose machines no list shows. */
+  /** Unreachable zones, whose instances are missing from lists. */
   readonly silentZones = new Set<string>();
   lagLooks = 0;
-  /** Pages are short, however many rows are asked for, so that a client that reads only one page is found out. */
+  /** Pages are short regardless of maxResults, to expose a client that reads only the first page. */
   pageRows = 2;
   /** The rate quota of each group of methods. It refills at the start of each minute. */
   callsPerMinute = Number.POSITIVE_INFINITY;
   readonly #callCounts = new Map<string, number>();
   operationMs = OPERATION_MS;
-  /** Machines that were on their way together. */
+  /** Peak number of instances that were provisioning concurrently. */
   startingMax = 0;
-  /** For the compliance of request ids: what they stood for. */
+  /** The request and operation of each request ID, for idempotency. */
   readonly #requests = new Map<string, { what: string; operation: FakeOperation }>();
   #pending: Pending[] = [];
   #made = 0;
@@ -116,7 +115,7 @@ export class GoogleProject {
     if (count > this.callsPerMinute) throw new GoogleError(403, 'rateLimitExceeded', 'Rate Limit Exceeded');
   }
 
-  /** Time passes, and what was due happens. */
+  /** Advances the clock and completes everything that is due. */
   advance(ms: number): void {
     this.nowMs += ms;
     this.onTime(this.nowMs);
@@ -137,11 +136,11 @@ export class GoogleProject {
       if (address.user === key) Object.assign(address, { user: undefined, status: 'RESERVED' });
   }
 
-  /** The same request id is the same operation; for something else it is a fault of the client. */
+  /** Returns the same operation for a repeated request ID. Reusing an ID for a different request is a client error. */
   #repeatable(requestId: string | null, what: string, make: () => FakeOperation): FakeOperation {
-    if (requestId === null || !UUID.test(requestId)) throw invalid(`requestId '${requestId}' is no UUID`);
+    if (requestId === null || !UUID.test(requestId)) throw invalid(`requestId '${requestId}' is not a UUID`);
     const before = this.#requests.get(requestId);
-    if (before !== undefined && before.what !== what) throw invalid(`requestId '${requestId}' was another request`);
+    if (before !== undefined && before.what !== what) throw invalid(`requestId '${requestId}' was used for a different request`);
     if (before !== undefined) return before.operation;
     const operation = make();
     this.#requests.set(requestId, { what, operation });

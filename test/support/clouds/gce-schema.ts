@@ -1,8 +1,7 @@
-// Google's own schema of the Compute API (gce-schema.json, cut from compute.proto) as a judge of JSON: unknown fields,
-// wrong types, words that no enum has, routes and query parameters that do not exist. It judges what the client sends
-// and what the fake answers alike, so that the two cannot agree on something that Google never said. Values follow the
-// proto3 JSON mapping: 64-bit integers are strings of digits. Required fields are not in the schema; the fake asks for
-// those by itself.
+// Validates JSON against Google's schema of the Compute API (gce-schema.json, extracted from compute.proto): routes,
+// query parameters, fields, types and enum values. Both the client's requests and the mock's responses are validated,
+// so that they cannot agree on something that the API does not define. Values follow the proto3 JSON mapping, in which
+// 64-bit integers are strings. The schema does not mark required fields, so the mock checks those itself.
 
 import { readFileSync } from 'node:fs';
 
@@ -10,7 +9,7 @@ export interface Method {
   readonly name: string;
   readonly verb: string;
   readonly query: Readonly<Record<string, string>>;
-  /** Message of the body; null = none. */
+  /** Message type of the body, or null if there is none. */
   readonly body: string | null;
   readonly response: string;
 }
@@ -29,8 +28,8 @@ export interface Route {
 }
 
 /**
- * The method that a call reaches, or null when the API has none such. The most literal path wins: `images/family/F` is
- * no image of the name `family`.
+ * Returns the API method for a request, or null if there is none. The most literal path wins, so `images/family/F` is
+ * not an image named `family`.
  */
 export function routeOf(verb: string, path: string): Route | null {
   const parts = path.split('/');
@@ -51,7 +50,7 @@ export function routeOf(verb: string, path: string): Route | null {
   return found;
 }
 
-/** What is wrong with these query parameters. */
+/** Returns the schema violations in the query parameters. */
 export function queryComplaints({ name, query }: Method, given: URLSearchParams): string[] {
   return [...given].flatMap(([key, value]) => {
     const type = query[key];
@@ -64,7 +63,7 @@ export function queryComplaints({ name, query }: Method, given: URLSearchParams)
   });
 }
 
-/** What is wrong with a value of this message. */
+/** Returns the schema violations in a value of the given message type. */
 export const messageComplaints = (message: string, value: unknown): string[] => complaints(message, value, message);
 
 const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null && !Array.isArray(value);

@@ -1,8 +1,7 @@
-// A fake of Google Compute Engine over HTTP on loopback, for the client under test and for anybody's: its logins
-// (google-logins.ts), and the v1 API over a project (gce-project.ts). Requests and answers alike are judged by Google's
-// schema (gce-schema.ts): a request that does not fit is refused and noted, an answer that does not fit is noted.
-// Throttling, other failures, ended tokens and pages of two are at the test's hand. Time is the test's: sleeping moves
-// the fake's clock, and with it `Date`, by which Google's library signs.
+// A mock Google Compute Engine on loopback HTTP, with authentication (google-logins.ts) and the v1 API of one project
+// (gce-project.ts). Requests and responses are validated against Google's schema (gce-schema.ts); violations are
+// recorded and invalid requests are rejected. Tests can inject throttling, failures and expired tokens. Sleeping
+// advances the mock clock and also `Date`, which Google's library uses for signing.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage } from 'node:http';
@@ -32,32 +31,32 @@ const BODY_BYTES_MAX = 4 * 1024 * 1024;
 export interface FakeGoogle {
   readonly project: GoogleProject;
   readonly url: string;
-  /** Settings of the client that make it use this fake. */
+  /** Environment variables that point the client at this mock. */
   readonly environment: Record<string, string | undefined>;
   readonly components: CloudComponents;
-  /** What did not fit Google's schema, of requests and of answers. */
+  /** Schema violations in requests and responses. */
   readonly complaints: readonly string[];
-  /** `Instances.Insert` and so on, in their order; also those that failed. */
+  /** Method names such as `Instances.Insert` in call order, including failed calls. */
   readonly calls: readonly string[];
   readonly callsAtOnceMax: number;
   readonly tokensGiven: number;
   readonly sleptMs: readonly number[];
-  /** The next `count` calls of the API fail so before they do anything. */
+  /** Makes the next `count` API calls fail before they have any effect. */
   failNext(count: number, status: number, reason: string): void;
-  /** The next `count` calls of this method fail so when it has been done: the answer is lost. */
+  /** Makes the next `count` calls of this method fail after they have taken effect. */
   loseAnswers(count: number, method: string): void;
-  /** Answers a call of the API like `fetch`, but without a socket. */
+  /** Handles an API call like `fetch`, but without a socket. */
   fetchApi(
     url: URL,
     init: { method: string; headers: { authorization: string }; body?: string },
   ): Promise<Pick<Response, 'ok' | 'status' | 'text'>>;
-  /** The client's login from now on; answers the path of its file. */
+  /** Switches the client to these credentials and returns the path of their file. */
   login(name: LoginName): string;
-  /** Tokens given so far are good for nothing. */
+  /** Revokes all tokens issued so far. */
   endTokens(): void;
-  /** The token endpoint says no. */
+  /** Makes the token endpoint reject requests with this error. */
   refuseTokens(error: string): void;
-  /** The next `count` exchanges for a token fail with 502: acting as an account, and at the metadata server. */
+  /** Makes the next `count` impersonation or metadata server token requests fail with 502. */
   failTokens(count: number): void;
   close(): Promise<void>;
 }
@@ -83,7 +82,7 @@ class Fake {
     this.calls.push(method.name);
     if (!this.logins.isGood(request.headers.authorization)) throw new GoogleError(401, 'authError', 'Invalid Credentials');
     const failure = this.failures.shift();
-    if (failure !== undefined) throw new GoogleError(failure.status, failure.reason, 'as the test ordered');
+    if (failure !== undefined) throw new GoogleError(failure.status, failure.reason, 'injected by the test');
     this.project.countCall(method.name);
     const body = text === '' ? undefined : (JSON.parse(text) as Json);
     const wrong = [...queryComplaints(method, url.searchParams), ...(method.body === null ? [] : messageComplaints(method.body, body))];
@@ -187,7 +186,7 @@ class Fake {
 
   aggregated(query: URLSearchParams): Json {
     const { silentZones } = this.project;
-    // Who does not take a part gets nothing.
+    // Without returnPartialSuccess, one unreachable zone fails the whole request.
     if (silentZones.size > 0 && query.get('returnPartialSuccess') !== 'true')
       throw new GoogleError(503, 'backendError', 'a zone is silent');
     const shown = [...this.project.machines.values()].filter((machine) => {
@@ -219,7 +218,7 @@ function page<T>(all: readonly T[], query: URLSearchParams, rowsMax: number): { 
   return { rows, nextPageToken: start + rows.length < all.length ? { nextPageToken: String(start + rows.length) } : {} };
 }
 
-/** The three forms of filters that the client uses; others are refused. */
+/** Evaluates the three filter forms that the client uses, and rejects all others. */
 function passes(query: URLSearchParams, resource: Json): boolean {
   const filter = query.get('filter') ?? '';
   if (filter === '') return true;
@@ -262,12 +261,12 @@ export async function startFakeGoogle(): Promise<FakeGoogle> {
     fake.callsAtOnceMax = Math.max(fake.callsAtOnceMax, fake.callsNow);
     try {
       const text = await bodyOf(request);
-      // Lets the calls that came together be seen together.
+      // Yields so that simultaneous calls are counted as concurrent.
       await new Promise((resolve) => setImmediate(resolve));
       response.setHeader('content-type', 'application/json');
       response.end(fake.logins.answer(url.pathname, request, text, response) ?? JSON.stringify(fake.api(request, url, text)));
     } catch (error) {
-      if (!(error instanceof GoogleError)) fake.complaints.push(`the fake broke: ${(error as Error).stack}`);
+      if (!(error instanceof GoogleError)) fake.complaints.push(`the mock threw: ${(error as Error).stack}`);
       const { status = 500, reason = 'backendError', message } = error as Partial<GoogleError> & Error;
       response.statusCode = status;
       const oauth = { error: reason, error_description: message };

@@ -1,7 +1,6 @@
-// Where Google and its neighbours exchange logins for access tokens, for the fake of its API (gce.ts): keys of service
-// accounts and logins of people (RFC 7523 and 6749, 6), workload identity as GitHub's jobs have it (RFC 8693), acting as
-// a service account, and the metadata server. Each is as strict as the documents; a login is here by its file, with
-// addresses of this fake alone.
+// The token endpoints of the mock GCE (gce.ts): service account keys (RFC 7523), user credentials (RFC 6749, section
+// 6), workload identity as in GitHub Actions (RFC 8693), service account impersonation and the metadata server. Each
+// validates requests as documented. The credential files point only at this mock.
 
 import { createPublicKey, generateKeyPairSync, verify } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -12,7 +11,7 @@ const TOKEN_S = 3600;
 const RUNNER = `runner@${PROJECT}.iam.gserviceaccount.com`;
 const CLIENT = { client_id: 'client.apps.example', client_secret: 'secret-of-mine', refresh_token: '1//refresh-of-mine' };
 const AUDIENCE = '//iam.googleapis.com/projects/7/locations/global/workloadIdentityPools/ci/providers/github';
-/** What Google's library writes as the receiver of an assertion, whatever the file says. */
+/** The audience that Google's library puts in an assertion, regardless of the key file. */
 const TOKEN_ADDRESS = 'https://oauth2.googleapis.com/token';
 const { publicKey, privateKey } = generateKeyPairSync('rsa', {
   modulusLength: 2048,
@@ -28,7 +27,7 @@ export type LoginName =
   | 'workload'
   | 'workload as a service account';
 
-/** Content of a login file of each kind. */
+/** Returns the content of a credential file of the given kind. */
 export function loginFile(name: LoginName, url: string): Json {
   const actingAs = `${url}/v1/projects/-/serviceAccounts/${RUNNER}:generateAccessToken`;
   const person = { type: 'authorized_user', ...CLIENT, quota_project_id: PROJECT, token_uri: `${url}/token` };
@@ -75,7 +74,7 @@ export class GoogleLogins {
   readonly #tokens = new Map<string, { readonly endsMs: number; readonly scope: string }>();
   readonly #nowMs: () => number;
   given = 0;
-  /** So many exchanges fail with 502, of those that Google's library does not repeat by itself. */
+  /** Number of upcoming token requests that fail with 502. Applies only to those that Google's library does not retry. */
   badMoments = 0;
   refusal: string | null = null;
 
@@ -96,7 +95,7 @@ export class GoogleLogins {
     this.#tokens.clear();
   }
 
-  /** Null: this is no address of a login. */
+  /** Handles an authentication request. Returns null if the path is not an authentication endpoint. */
   answer(path: string, { headers }: IncomingMessage, text: string, response: ServerResponse): string | null {
     const metadata = /^\/computeMetadata\/v1\/(.*)$/.exec(path)?.[1];
     if (metadata !== undefined) {
@@ -143,7 +142,10 @@ export class GoogleLogins {
     return this.#give(scope ?? undefined);
   }
 
-  /** RFC 7523: who, what for, for whom, how long, and signed; else null. */
+  /**
+   * Verifies the issuer, scope, audience, lifetime and signature of a JWT assertion (RFC 7523). Returns its scope, or
+   * null if it is invalid.
+   */
   #signedScope(form: URLSearchParams): string | null {
     const [header = '', claims = '', signature = ''] = (form.get('assertion') ?? '').split('.');
     const { iss, scope, aud, iat, exp } = JSON.parse(Buffer.from(claims, 'base64url').toString()) as Record<string, unknown>;

@@ -1,5 +1,5 @@
-// A cloud in memory for tests of the fleet: lists late, runs out of capacity, refuses to end, and can stop answering at
-// the k-th call as when the launcher's machine dies. Counts its calls, so that a test can go through all of them.
+// An in-memory cloud provider for fleet tests. It can list instances late, run out of capacity and stop responding at
+// the k-th call, as if the launcher had died. Calls are counted so that a test can try every kill point.
 
 import type { Cloud, Instance, LaunchOrder } from '../../../bootstrap/cloud.ts';
 import { ok } from '../../../node/base/errors.ts';
@@ -8,15 +8,12 @@ export class Killed extends Error {}
 
 export interface MemoryCloudInit {
   readonly capacity: number;
-  /** Looks for which a new machine is not yet listed. */
+  /** Number of list calls that omit a new instance. */
   readonly lagLooks?: number;
-  /**
-   * The call, counted from 1 over all clouds that share the counter, at which the launcher dies: before it or after the
-   * vendor did it.
-   */
+  /** Kills the launcher before or after a given call, counted from 1 across all providers that share it. */
   readonly killer?: CallKiller;
   readonly invalid?: boolean;
-  /** Whose machines these are. */
+  /** The account that owns the instances. */
   readonly account?: string;
 }
 
@@ -28,7 +25,7 @@ export class CallKiller {
     this.at = at;
     this.when = when;
   }
-  /** Calls `work` unless dead; once dead, nothing more is done by anybody. */
+  /** Calls `work` unless the launcher is dead, in which case every call throws. */
   call<T>(work: () => T): T {
     this.calls += 1;
     if (this.calls > this.at || (this.calls === this.at && this.when === 'before')) throw new Killed();
@@ -40,7 +37,7 @@ export class CallKiller {
 
 export interface MemoryCloud extends Cloud {
   readonly machines: Map<string, Instance & { looksUntilListed: number }>;
-  /** A new launcher: calls are answered again. */
+  /** Simulates a new launcher, whose calls succeed again. */
   revive(): void;
 }
 

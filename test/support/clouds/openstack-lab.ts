@@ -1,5 +1,5 @@
-// Labs over the made-up OpenStack for the suites of test/compliance, and what its own tests share: waiting moves the
-// provider's clock and not a real one. Three kinds: OpenStack itself, Rackspace's classic cloud, Rackspace's OpenStack
+// Test harnesses for the mock OpenStack, used by test/compliance and the OpenStack tests. Waiting advances the mock
+// clock instead of real time. There are three variants: OpenStack, Rackspace's classic cloud and Rackspace OpenStack
 // Flex.
 
 import type { Cloud, CloudComponents, CloudType, LaunchOrder } from '../../../bootstrap/cloud.ts';
@@ -41,8 +41,8 @@ export function componentsOf(fake: FakeOpenStack, environment = environmentOf(fa
     wallNowMs: () => fake.project.nowMs,
     async sleep(ms, signal) {
       signal?.throwIfAborted();
-      // A launcher that is dead does not wait: the next one may come before the provider has done what this one asked
-      // for.
+      // A dead launcher does not advance the clock, so its successor may arrive before the provider has finished its
+      // requests.
       if (fake.callsLeft > 0) fake.project.nowMs += ms;
       await new Promise((resume) => setImmediate(resume));
       signal?.throwIfAborted();
@@ -92,7 +92,7 @@ export async function openStackLab(kind: Kind): Promise<OpenStackLab> {
         if (await predicate()) return;
         project.nowMs += LOOK_MS;
       }
-      throw new Error(`not so after ${LOOKS_MAX} looks: ${project.leftovers().join(' ')}`);
+      throw new Error(`condition not met after ${LOOKS_MAX} polls: ${project.leftovers().join(' ')}`);
     },
     cutAfter(calls) {
       fake.callsLeft = calls;
