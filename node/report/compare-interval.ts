@@ -6,7 +6,7 @@
 // The method is deterministic. It cannot detect an effect on a whole run, such as a different machine.
 
 import { ERRORS, type Figure } from './compare-chance.ts';
-import { standardError } from './compare-autocorrelation.ts';
+import { standardError } from './compare-wander.ts';
 import { median } from './numbers.ts';
 import { NORMAL_DEGREES, studentT } from './student.ts';
 

@@ -1,6 +1,6 @@
-// SIP: what is written reads as it was meant, any pieces of a stream give the same messages, and thousands of messages gone
-// wrong are treated: nothing throws, what comes back is bounded, whoever can be answered can be, and stream and
-// datagram agree.
+// Property tests for SIP. Messages survive a round trip, and a stream gives the same messages however it is chunked.
+// For thousands of mutated messages, nothing throws, results are limited in size, a response can be built whenever the
+// parser allows one, and stream and datagram parsing agree.
 
 import { randomInt } from 'node:crypto';
 import fc from 'fast-check';
@@ -36,7 +36,7 @@ import { semanticCases } from '../support/sip-torture/semantics.ts';
 import { validCases } from '../support/sip-torture/valid.ts';
 
 const token = fc.stringMatching(/^[A-Za-z0-9.!%*_+`'~-]{1,12}$/);
-/** One line, as values are kept: without space around. */
+/** A single line without surrounding whitespace, as header values are stored. */
 const line = fc.string({ unit: 'binary', maxLength: 40 }).map((text) => text.replace(/[\r\n]/g, '').replace(/^[ \t]+|[ \t]+$/g, ''));
 const host = fc.oneof(fc.constantFrom('a.example', '192.0.2.1', '2001:db8::1', 'under_score'), fc.stringMatching(/^[a-z0-9]{1,20}$/));
 const port = fc.integer({ min: 1, max: 65_535 });
@@ -49,7 +49,7 @@ const parameters = (value: fc.Arbitrary<string | null>) =>
       { maxKeys: 3 },
     )
     .map((record) => new Map(Object.entries(record)));
-/** What an unquoted parameter value may hold in both headers and URIs. */
+/** The characters that an unquoted parameter value may contain in both headers and URIs. */
 const word = fc.stringMatching(/^[A-Za-z0-9._~!*'-]{1,10}$/);
 
 const sipUri: fc.Arbitrary<SipUri> = fc.record({
@@ -65,7 +65,7 @@ const sipUri: fc.Arbitrary<SipUri> = fc.record({
   headers: fc.array(fc.tuple(word, word), { maxLength: 2 }),
 });
 
-describe('what is written reads as it was meant', () => {
+describe('round trips', () => {
   it('requests', () => {
     const parts = fc.record({
       method: token,
@@ -116,7 +116,7 @@ describe('what is written reads as it was meant', () => {
     );
   });
 
-  it('users of any text', () => {
+  it('user parts with any text', () => {
     fc.assert(fc.property(fc.string({ unit: 'grapheme' }), (text) => void expect(unescaped(escapedUser(text))).toBe(text)));
   });
 
@@ -142,7 +142,7 @@ describe('what is written reads as it was meant', () => {
     fc.assert(fc.property(fc.oneof(old, counted), (written) => void expect(parseCredentials(formatCredentials(written))).toEqual(written)));
   });
 
-  it('streams in any pieces', () => {
+  it('streams in any chunks', () => {
     const text = sipSamples.join('\r\n\r\n');
     const whole = hearStream(sipBytes(text), [text.length]);
     expect(whole.heard).toHaveLength(sipSamples.length);
@@ -199,7 +199,7 @@ const capabilities: readonly ServerCapabilities[] = (['endpoint', 'registrar', '
 
 const destinations = createDestinations((host) => Promise.resolve(host), 'udp');
 
-/** Everything that may be asked of a message or of a value; must not throw. */
+/** Calls every accessor and parser on a message and its values. None may throw. */
 function readEverything(message: SipMessage): void {
   for (const { name, value } of message.headers) {
     for (const one of headerValues(message, name)) {
@@ -220,7 +220,7 @@ function readEverything(message: SipMessage): void {
   responseTarget(message.via, { host: '10.0.0.1', port: 9 });
 }
 
-/** What is wrong with the treatment of these bytes, in words; null when nothing is. */
+/** Describes what is wrong with the handling of these bytes, or returns null. */
 function complaint(bytes: Buffer, result: SipParseResult): string | null {
   if (!result.ok) {
     const { detail, answer, partial } = result.failure;
@@ -229,8 +229,8 @@ function complaint(bytes: Buffer, result: SipParseResult): string | null {
   }
   const message = result.ok ? result.message : result.failure.partial;
   if (message === null) return null;
-  if (message.headers.length > HEADERS_MAX || message.body.length > bytes.length) return 'more than came';
-  if (message.headers.some(({ value }) => /[\r\n]/.test(value))) return 'a line end in a value';
+  if (message.headers.length > HEADERS_MAX || message.body.length > bytes.length) return 'more data than was received';
+  if (message.headers.some(({ value }) => /[\r\n]/.test(value))) return 'a line ending in a value';
   readEverything(message);
   if (message.kind === 'response') {
     isMisrouted(message);
@@ -239,27 +239,27 @@ function complaint(bytes: Buffer, result: SipParseResult): string | null {
   for (const server of capabilities) requestProblem(message, server);
   const response = parseSip(writeResponse(message, { status: 400, toTag: 't', receivedHost: '203.0.113.200', rport: 4000 }));
   if (!result.ok) return null;
-  if (!response.ok) return `the answer is ${response.failure.kind} ${response.failure.detail}`;
+  if (!response.ok) return `the response is ${response.failure.kind} ${response.failure.detail}`;
   const { callId, cseq, fromTag, toTag, via } = response.message;
   const isSame = callId === message.callId && cseq === message.cseq && fromTag === message.fromTag && via.branch === message.via.branch;
-  return isSame && toTag === (message.toTag || 't') ? null : 'the answer is to another request';
+  return isSame && toTag === (message.toTag || 't') ? null : 'the response belongs to another request';
 }
 
-/** A stream must tell first what the datagram gives, where that has the length that streams need. */
+/** The first message of a stream must equal that of the datagram, if it has the Content-Length that streams require. */
 function disagreement(bytes: Buffer, result: SipParseResult): string | null {
   const whole = hearStream(bytes, [bytes.length]);
   const pieces = hearStream(bytes, [97]);
-  if (JSON.stringify(whole) !== JSON.stringify(pieces)) return `whole ${JSON.stringify(whole)}, in pieces ${JSON.stringify(pieces)}`;
+  if (JSON.stringify(whole) !== JSON.stringify(pieces)) return `whole ${JSON.stringify(whole)}, in chunks ${JSON.stringify(pieces)}`;
   if (!result.ok || headerOf(result.message, 'content-length') === undefined) return null;
   const { callId, cseqMethod, body } = result.message;
   return whole.heard[0] === `${callId} ${cseqMethod} ${body.length}` ? null : `stream ${whole.heard[0]}`;
 }
 
-/** `npm run fuzz` has many more, and others each time. */
+/** `npm run fuzz` runs many more iterations, with a new seed each time. */
 const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
 
-// The bound is only for a parser that hangs.
-it('treats messages gone wrong', { timeout: 3_600_000 }, () => {
+// The timeout only catches a parser that hangs.
+it('handles mutated messages', { timeout: 3_600_000 }, () => {
   const seed = fuzzTurns === '' ? 4475 : randomInt(1e6);
   const turns = Number(fuzzTurns || 20_000);
   const rng = createRng(seed);
@@ -278,7 +278,7 @@ it('treats messages gone wrong', { timeout: 3_600_000 }, () => {
     }
   }
   expect(complaints).toEqual([]);
-  // The mutations reach every kind of failure but one: no head here is large enough for 'too-large'.
+  // The mutations reach every kind of failure except 'too-large', for which no header section here is large enough.
   const reached = [
     'address',
     'content-length',

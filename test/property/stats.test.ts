@@ -35,7 +35,7 @@ describe('histograms', () => {
     );
   });
 
-  it('tell percentiles within the stated error', () => {
+  it('report percentiles within the stated error', () => {
     fc.assert(
       fc.property(
         values.filter(({ length }) => length > 0),
@@ -62,7 +62,7 @@ describe('histograms', () => {
 const NODES = ['node-a', 'node-b', 'node-c'];
 const GROUPS = ['viewers', 'speakers'];
 const sketch: fc.Arbitrary<Omit<WindowSketch, 'number'>> = fc.record({
-  // Clocks disagree, and one is far off: the timeline must not care.
+  // Clocks disagree, and one is far off. The timeline must tolerate that.
   startMs: fc.oneof(
     { weight: 9, arbitrary: fc.integer({ min: 0, max: 30_000 }) },
     { weight: 1, arbitrary: fc.integer({ min: 0, max: 1e12 }) },
@@ -99,7 +99,7 @@ const sketch: fc.Arbitrary<Omit<WindowSketch, 'number'>> = fc.record({
   tainted: fc.subarray(['cpu', 'lateness']),
 });
 type Delivery = { node: string; sketch: WindowSketch };
-/** Windows of three nodes with unique numbers, and the same in another order with some repeated. */
+/** Windows of three nodes with unique numbers, and the same windows shuffled and partly repeated. */
 const deliveries: fc.Arbitrary<{ tidy: Delivery[]; untidy: Delivery[] }> = fc
   .array(fc.tuple(fc.constantFrom(...NODES), sketch), { minLength: 1, maxLength: 25 })
   .map((parts) => {
@@ -122,7 +122,7 @@ const fold = (all: readonly Delivery[], pointsMax: number): Aggregate => {
   return aggregate;
 };
 const sortedMap = <T>(map: ReadonlyMap<string, T>): [string, T][] => [...map].sort(([left], [right]) => (left < right ? -1 : 1));
-/** All that the aggregate says, in an order of its own. */
+/** Returns the whole state of the aggregate in a canonical order. */
 const readingOf = (aggregate: Aggregate) => ({
   series: sortedMap(aggregate.series).map(([key, series]) => {
     if (series.kind === 'trend') return [key, ...stateOf(series.histogram)];
@@ -175,7 +175,7 @@ describe('the aggregate', () => {
     );
   });
 
-  it('keeps at most the points it may, whatever the clocks say, and no sum is lost by widening', () => {
+  it('limits the number of points for any clocks, and loses no sum when the step widens', () => {
     fc.assert(
       fc.property(deliveries, ({ tidy }) => {
         const aggregate = fold(tidy, 4);
@@ -189,7 +189,7 @@ describe('the aggregate', () => {
     );
   });
 
-  it('knows how long a lost node is missing, though its first second began on a clock that was days ahead', () => {
+  it("computes the length of a lost node's gap, even if its first window used a clock that was days ahead", () => {
     const windows = [1, 2, 3, 4].map((number) => makeWindow({ number, startMs: number === 1 ? 9e8 : 1000 * number }));
     for (const order of [windows, [...windows].reverse()]) {
       const aggregate = createAggregate({ isWinner: () => true });
@@ -202,7 +202,7 @@ describe('the aggregate', () => {
     }
   });
 
-  it('names the seconds of which a worker, or an earlier life of a node that had load, took a part with it', () => {
+  it('reports the seconds whose data was partly lost with a worker, or with an earlier process of a node that had load', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     for (const [number, tainted] of [[1], [2, LOST_PART.worker], [3, 'worker silent'], [4, LOST_PART.node]] as const) {
       const window = { number, tainted: tainted === undefined ? [] : [tainted] };
@@ -216,7 +216,7 @@ describe('the aggregate', () => {
     ]);
   });
 
-  it('notices that a claim judged earlier would be judged differently now', () => {
+  it('detects that an earlier decision on a claim no longer holds', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     absorb(aggregate, 'node-a', makeWindow({ number: 1, load: [{ claims: ['3.0'] }] }));
     expect(hasStaleClaims(aggregate, () => true)).toBe(false);
@@ -225,7 +225,7 @@ describe('the aggregate', () => {
 });
 
 describe('windows', () => {
-  it('survive the wire, whatever is in them', () => {
+  it('survive encoding and decoding with any content', () => {
     fc.assert(
       fc.property(sketch, fc.integer({ min: 1, max: 1e9 }), (part, number) => {
         const window = makeWindow({ ...part, number });
@@ -234,13 +234,13 @@ describe('windows', () => {
     );
   });
 
-  it('are refused, not thrown about, when bytes are flipped', () => {
+  it('are rejected without an exception when bytes are changed', () => {
     fc.assert(
       fc.property(sketch, fc.nat(), fc.nat(255), (part, at, byte) => {
         const bytes = encodeWindow(makeWindow({ ...part, number: 1 }));
         bytes[at % bytes.length] = byte;
         const decoded = decodeWindow(bytes);
-        // What is still accepted must be safe to fold.
+        // Any window that is still accepted must be safe to aggregate.
         if (decoded.ok) absorb(createAggregate({ isWinner: () => true }), 'node-a', decoded.value);
       }),
       { numRuns: 400 },
@@ -249,7 +249,7 @@ describe('windows', () => {
 });
 
 describe('number sets', () => {
-  it('know what is in them and what is missing', () => {
+  it('track their members and their gaps', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 40 })), fc.integer({ min: 0, max: 50 }), (numbers, upTo) => {
         const set = createNumberSet();

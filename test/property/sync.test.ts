@@ -1,5 +1,5 @@
-// P2 across the network: nodes that hold different parts of the log end up with the same whole, with a bounded number
-// of messages, also where messages are lost, and then fall silent but for the idle digests.
+// Tests P2 over the network. Nodes that hold different parts of the log converge on the same log with a limited number
+// of messages, even if messages are lost, and then send only idle digests.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -18,7 +18,7 @@ import { createSyncNet, type SyncNet } from '../support/sync-net.ts';
 
 const NAMES = ['ann', 'bob', 'cid', 'dan', 'eve'];
 const IDLE_MS = DEFAULT_TIMING.syncIdleMs;
-/** Those it chose (also where they do not exist), and those who chose it. */
+/** The neighbors that a node chose, including nonexistent ones, plus the nodes that chose it. */
 const NEIGHBOURS = BOUNDS.neighboursMax + NAMES.length;
 const bounded = { seed: SEED, numRuns: 100 };
 
@@ -26,7 +26,7 @@ const digestsOf = (net: SyncNet): string[] => [
   ...new Set([...net.states.values()].map((state) => `${entrySetDigest(state)} ${viewDigest(state)}`)),
 ];
 
-/** What each of `nodes` holds at first: of every author's log a part from the beginning, the draw says how much. */
+/** Returns the initial entries of each node: a prefix of every author's log, with a length from `draws`. */
 function parts(logs: readonly Entry[][], nodes: readonly NodeId[], draws: readonly number[]): Record<NodeId, Entry[]> {
   let draw = 0;
   return Object.fromEntries(
@@ -39,11 +39,11 @@ const worlds = fc.record({
   draws: fc.array(fc.nat(40), { minLength: 8, maxLength: 24 }),
   size: fc.integer({ min: 2, max: 5 }),
 });
-/** Everybody knows the next one: connected, and no more than that. */
+/** Each node knows only the next one, which is the minimal connected topology. */
 const line = (nodes: readonly NodeId[]) => (node: NodeId) => nodes.slice(nodes.indexOf(node) + 1, nodes.indexOf(node) + 2);
 
 describe('anti-entropy', () => {
-  it('makes connected nodes hold the same log and then falls silent', () => {
+  it('converges connected nodes on the same log, and then goes quiet', () => {
     fc.assert(
       fc.property(worlds, ({ logs, draws, size }) => {
         const nodes = NAMES.slice(0, size);
@@ -60,7 +60,7 @@ describe('anti-entropy', () => {
     );
   });
 
-  it('does so after a time in which messages were lost', () => {
+  it('converges after a period of message loss', () => {
     fc.assert(
       fc.property(worlds, fc.integer(), fc.double({ min: 0.1, max: 1, noNaN: true }), ({ logs, draws, size }, seed, loss) => {
         const nodes = NAMES.slice(0, size);
@@ -74,7 +74,7 @@ describe('anti-entropy', () => {
     );
   });
 
-  it('hands over logs that are larger than a message', () => {
+  it('transfers logs that are larger than one message', () => {
     const scribe = createScribe();
     for (const author of ['x', 'y']) {
       scribe.hello(author);
@@ -86,7 +86,7 @@ describe('anti-entropy', () => {
     expect(net.counts.messages).toBeLessThan(40);
   });
 
-  it('does not ask again for entries that are on their way when an earlier answer arrives', () => {
+  it('does not request entries again that are in flight when an earlier response arrives', () => {
     const scribe = createScribe();
     const [first] = [scribe.hello('x'), scribe.hello('y')];
     const state = createNode(configOf('ann', 3), 0);
@@ -97,7 +97,7 @@ describe('anti-entropy', () => {
     expect(effects.send).toEqual([]);
   });
 
-  it('does not storm over an author whose log exists in two versions', () => {
+  it('causes no message storm for an author whose log has forked', () => {
     const entry = (seq: number, prev: Entry | undefined, windowLast: number): Entry =>
       sealForTests({ author: 'x', seq, prev: prev?.hash ?? '', lamport: seq, kind: 'done', body: { windowLast, teardownFailures: 0 } });
     const fork = (windowLast: number, length: number): Entry[] => {
@@ -113,7 +113,7 @@ describe('anti-entropy', () => {
 });
 
 describe('messages', () => {
-  /** Each node starts with its own hello, knows only the first node, and everybody learns of everybody. */
+  /** Each node starts with its own hello and knows only the first node. All nodes must learn of all others. */
   function messagesPerNode(size: number): { mean: number; busiest: number } {
     const scribe = createScribe();
     const nodes = Array.from({ length: size }, (_, index) => `node-${index}`);
@@ -142,7 +142,7 @@ describe('a seed', () => {
     return createSyncNet(logs, (node) => (node === 'node-0' ? [] : ['node-0']));
   }
 
-  it('exchanges a bounded amount for each joiner, and the log spreads within two seconds', () => {
+  it('exchanges a limited amount for each joining node, and the log spreads within two seconds', () => {
     const [small = 0, large = 0] = [50, 200].map((size) => {
       const net = joined(size);
       net.run(2000);
@@ -159,7 +159,7 @@ describe('a seed', () => {
     expect(net.states.get('node-0')?.sync.peers.size).toBeLessThanOrEqual(3 * BOUNDS.neighboursMax);
   });
 
-  it('serves joiners that reach nobody else', () => {
+  it('serves joining nodes that cannot reach any other node', () => {
     const net = joined(30);
     net.run(5 * IDLE_MS, (from, to) => from !== 'node-0' && to !== 'node-0');
     expect(digestsOf(net)).toHaveLength(1);

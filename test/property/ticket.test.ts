@@ -30,7 +30,7 @@ describe('tickets', () => {
     );
   });
 
-  it('with any one character changed are refused', () => {
+  it('are rejected if any one character is changed', () => {
     const characters = [...'ABCabc012-_/+= é'];
     fc.assert(
       fc.property(tickets, fc.nat(), fc.constantFrom(...characters), (ticket, at, character) => {
@@ -43,7 +43,7 @@ describe('tickets', () => {
     );
   });
 
-  it('with every character changed in turn are refused', () => {
+  it('are rejected for a change at every position', () => {
     const [ticket] = fc.sample(tickets, { numRuns: 1, seed: 1 });
     if (ticket === undefined) throw new Error('no sample');
     const text = encode(ticket);
@@ -55,7 +55,7 @@ describe('tickets', () => {
     }
   });
 
-  it('of any text never throw', () => {
+  it('never throw for arbitrary text', () => {
     fc.assert(
       fc.property(
         fc.oneof(

@@ -1,5 +1,5 @@
-// What strangers send to a link: STUN, candidates, mDNS, DTLS and SRTP, well-formed and gone wrong. Nothing throws, nothing
-// is written beside a packet, and nothing forged is believed. `npm run fuzz` has many more turns, and others each time.
+// Tests a WebRTC link with valid and mutated STUN, candidates, mDNS, DTLS and SRTP. Nothing may throw, write outside a
+// packet, or accept a forgery. `npm run fuzz` runs many more iterations, with a new seed each time.
 
 import { createHmac, createPublicKey, generateKeyPairSync, randomInt } from 'node:crypto';
 import fc from 'fast-check';
@@ -21,7 +21,7 @@ const turns = Number(fuzzTurns ?? 2_000);
 const seed = fuzzTurns === undefined ? 1 : randomInt(2 ** 31);
 const runs = { seed, numRuns: Math.ceil(turns / 40) };
 
-/** A few bytes are others, often those that lengths break at; sometimes it is cut or longer. */
+/** Changes a few bytes, often to values that break length fields, and sometimes truncates or extends the packet. */
 function spoiled(bytes: Uint8Array, rng: Rng): Buffer {
   const copy = Buffer.concat([bytes], rng.below(4) === 0 ? rng.below(bytes.length + 30) : bytes.length);
   for (let count = 1 + rng.below(3); count > 0 && copy.length > 0; count--)
@@ -44,7 +44,7 @@ const RESPONSE = Buffer.from(
 const PASSWORD = 'VOkJxbRl1RmTxUk/WvJxBt';
 
 describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
-  it('STUN is read as it was written', () => {
+  it('STUN survives a round trip', () => {
     const check = fc.property(places, fc.string({ unit: 'grapheme' }), fc.nat(), (place, text, number) => {
       const attributes = [
         [ATTRIBUTE.username, text],
@@ -62,11 +62,11 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
     fc.assert(check, runs);
   });
 
-  it('the response of RFC 5769 is authentic, and nothing that is made of it', () => {
+  it('the response of RFC 5769 is authentic, and no mutation of it is', () => {
     const known = decodeStun(RESPONSE)!;
     expect([isAuthentic(known, PASSWORD), placeOf(known, ATTRIBUTE.mappedAddress)]).toEqual([true, { host: '192.0.2.1', port: 32853 }]);
     const rng = createRng(seed);
-    // Without its fingerprint, which would stop nearly all.
+    // The fingerprint is removed, because it would reject nearly every mutation.
     const bare = Buffer.from(RESPONSE.subarray(0, -8)).fill(0x34, 3, 4);
     for (let turn = 0; turn < turns; turn++) {
       const message = decodeStun(spoiled(bare, rng));
@@ -76,7 +76,7 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
     }
   });
 
-  it('a candidate is read as it was written, and one gone wrong is none or has a place', () => {
+  it('a candidate survives a round trip, and a mutated one is rejected or has a usable address', () => {
     const rng = createRng(seed);
     const check = fc.property(places, fc.nat(), fc.constantFrom('host', 'srflx', 'relay'), (place, priority, type) => {
       const line = formatCandidate(type, { ...place, priority });
@@ -109,16 +109,16 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
     ['turns:a.test?transport=udp', null],
     ['turn:a.test:70000', null],
     ['turn://a.test', null],
-  ])('%s is read', (url, place) => expect(parseServerUrl(url)).toEqual(place));
+  ])('%s is parsed', (url, place) => expect(parseServerUrl(url)).toEqual(place));
 
-  it('an mDNS response gone wrong has an address or none', () => {
+  it('a mutated mDNS response yields a valid address or none', () => {
     const rng = createRng(seed);
     const response = Buffer.from(`0000840000010001000000000161056c6f63616c00001c0001c00c001c00010000000a0010fd${'00'.repeat(14)}01`, 'hex');
     expect(addressIn(response)).toBe('fd00::1');
     for (let turn = 0; turn < turns / 4; turn++) expect(addressIn(spoiled(response, rng)) ?? '::').toMatch(/^[\da-f:.]+$/);
   });
 
-  it.each(ciphers)('$name opens no forgery, and stays within the packet', ({ key, maker }) => {
+  it.each(ciphers)('$name accepts no forgery, and stays within the packet', ({ key, maker }) => {
     const rng = createRng(seed);
     const [sender, receiver] = [createSrtpSender(key, maker), new SrtpReceiver(key, maker)];
     const arena = Buffer.alloc(200);
@@ -138,7 +138,7 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
   });
 
   it.skipIf(openSslNeed.isMissing)(
-    openSslNeed.title('DTLS among garbage ends with equal keys or a cause, and leaves node:crypto alone'),
+    openSslNeed.title('DTLS with garbage in between ends with equal keys or an error cause, and does not disturb node:crypto'),
     async () => {
       const library = openSsl() as OpenSsl;
       const rng = createRng(seed);
@@ -177,7 +177,7 @@ describe(`with seed ${seed}`, { timeout: 3_600_000 }, () => {
 });
 
 describe('signatures and random bytes', () => {
-  it('signs as node:crypto does, with keys on both sides of a block', () => {
+  it('signs like node:crypto, with keys shorter and longer than a block', () => {
     const bytes = fc.uint8Array({ maxLength: 130, size: 'max' });
     const agrees = fc.property(
       fc.constantFrom('sha1', 'sha256'),
@@ -188,7 +188,7 @@ describe('signatures and random bytes', () => {
     fc.assert(agrees, runs);
   });
 
-  it('hands out nothing twice, and leaves alone what it has handed out', () => {
+  it('never returns the same bytes twice, and does not overwrite returned bytes', () => {
     const ids = Array.from({ length: 1_000 }, () => randomBytes(12));
     expect(new Set(ids.map((id) => id.toString('hex'))).size).toBe(ids.length);
   });

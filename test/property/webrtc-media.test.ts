@@ -1,5 +1,5 @@
-// Feedback reads as it was written; and no description or packet of a stranger makes a peer connection throw, send more than
-// a packet holds, or record what is no figure.
+// RTCP feedback survives a round trip. No untrusted SDP or packet can make a peer connection throw, send more than fits
+// in a packet, or record an invalid value.
 
 import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
@@ -9,7 +9,7 @@ import { parseRtcp } from '../../node/wire/rtcp.ts';
 import { readFeedback, writeArrivals, writeNacks } from '../../node/wire/rtcp-feedback.ts';
 import { createLine } from '../support/webrtc-line.ts';
 
-/** `npm run fuzz` has many more, and others each time. */
+/** `npm run fuzz` runs many more iterations, with a new seed each time. */
 const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
 const seed = fuzzTurns === '' ? 4585 : randomInt(1e6);
 const turns = Number(fuzzTurns || 10_000);
@@ -27,7 +27,7 @@ function heard(bytes: Uint8Array): number[][] {
 describe(`seed ${seed}`, { timeout: 30_000 + turns }, () => {
   const rng = createRng(seed);
 
-  it('feedback reads as it was written', () => {
+  it('feedback survives a round trip', () => {
     const out = new Uint8Array(1_400);
     for (let turn = 0; turn < 100; turn++) {
       const first = 65_500 + rng.below(36);
@@ -42,12 +42,12 @@ describe(`seed ${seed}`, { timeout: 30_000 + turns }, () => {
     }
   });
 
-  it('runs and one-bit vectors, which others write, are read', () => {
+  it('run-length chunks and one-bit vectors from other implementations are parsed', () => {
     const bytes = Buffer.from('8fcd0006 00000001 00000002 0007 0004 000001 00 2002 9000 04 08 0c 00'.replaceAll(' ', ''), 'hex');
     expect(heard(bytes).flat()).toEqual([7, 65, 8, 67, 9, Number.NaN, 10, 70]);
   });
 
-  it('spoilt packets leave figures that are figures', async () => {
+  it('mutated packets never produce invalid metric values', async () => {
     for (let round = 0; round < turns / 2_000; round++) {
       const { publisher, viewer, sent, shape, play, connect, nowMs } = createLine(PROFILES['camera-360p']);
       await connect();
@@ -70,7 +70,7 @@ describe(`seed ${seed}`, { timeout: 30_000 + turns }, () => {
     }
   });
 
-  it('spoilt descriptions are refused with a cause, or played', async () => {
+  it('mutated descriptions are either rejected with a cause or used', async () => {
     const words = ['', '0', '255', '99999999999', '-1', '__proto__', 'rtx', 'audio', '\r\nm=', 'x'.repeat(300), 'é'];
     for (let turn = 0; turn < turns / 100; turn++) {
       const { publisher, viewer, play, connect } = createLine(PROFILES['camera-720p-simulcast']);

@@ -1,4 +1,4 @@
-// Pictures of any size are cut as their contract says, and whatever a stranger sends as a payload is read within its bounds.
+// Frames of any size are packetized as specified, and any untrusted payload is parsed without reading outside it.
 
 import { randomInt } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
@@ -7,12 +7,12 @@ import { PICTURE_FORMATS } from '../../node/wire/pictures/formats.ts';
 import { PICTURE_PAYLOAD_BYTES } from '../../node/wire/pictures/types.ts';
 import { CODECS, HEIGHTS, keyHeightOf, payloadsOf, pictureOf } from '../support/pictures.ts';
 
-/** `npm run fuzz` has many more, and others each time. */
+/** `npm run fuzz` runs many more iterations, with a new seed each time. */
 const { QUILT_FUZZ: fuzzTurns = '' } = process.env;
 const seed = fuzzTurns === '' ? 7741 : randomInt(1e6);
 
 describe.each(CODECS)(`%s, seed ${seed}`, (codec) => {
-  it('has the size that was asked for, in equal packets, and knows its own key frames', () => {
+  it('has the requested size, in packets of equal size, and recognizes its own key frames', () => {
     const rng = createRng(seed);
     for (let turn = 0; turn < 100; turn++) {
       const bytes = turn % 3 === 0 ? rng.below(20_000) : rng.below(4) * PICTURE_PAYLOAD_BYTES + rng.below(3);
@@ -31,8 +31,8 @@ describe.each(CODECS)(`%s, seed ${seed}`, (codec) => {
     }
   });
 
-  // The bound is only for a reader that hangs.
-  it('gives garbage a possible height or none, whatever lies around it', { timeout: 3_600_000 }, () => {
+  // The timeout only catches a parser that hangs.
+  it('returns a plausible height or none for garbage, regardless of the surrounding bytes', { timeout: 3_600_000 }, () => {
     const rng = createRng(seed);
     const sound = payloadsOf(codec, pictureOf({ bytes: 200, isLayered: true }))[0]!;
     const signs = new Set<number>();

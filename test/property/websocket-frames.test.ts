@@ -1,5 +1,5 @@
-// Frames of a WebSocket are read the same in whatever pieces they come, and no server makes a client remember more than it
-// said it would: what is wrong with a frame is told by its code, and the room for unfinished ones is given back.
+// WebSocket frames are parsed the same way however they are chunked, and no server can make a client exceed its memory
+// limits. An invalid frame is reported with its close code, and the memory of incomplete frames is released.
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -15,7 +15,7 @@ function serverFrame(opcode: number, payload: Buffer, isFinal = true): Buffer {
   return Buffer.concat([head, payload]);
 }
 
-/** What is heard of `pieces`, and the room that is taken afterwards. */
+/** Returns the events that the chunks produce, and the memory that is in use afterward. */
 function hear(pieces: readonly Buffer[], messageBytesMax = 1_000_000, bytesMax = 1_000_000) {
   const heard: string[] = [];
   const room: Room = { bytes: 0, bytesMax };
@@ -41,7 +41,7 @@ function hear(pieces: readonly Buffer[], messageBytesMax = 1_000_000, bytesMax =
 const text = (length: number): Buffer => Buffer.alloc(length, 'abc');
 const closing = Buffer.concat([Buffer.from([0x03, 0xe9]), Buffer.from('bye')]);
 
-it('reads the same in any pieces', () => {
+it('parses the same way in any chunks', () => {
   const frames = [
     serverFrame(OPCODE.text, text(5)),
     serverFrame(OPCODE.ping, text(3)),
@@ -78,22 +78,22 @@ it.each<[string, Buffer[], number]>([
   ['an unknown opcode', [Buffer.from([0x83, 0])], 1002],
   ['a masked frame', [Buffer.from([0x81, 0x80, 0, 0, 0, 0])], 1002],
   ['a long ping', [serverFrame(OPCODE.ping, text(126))], 1002],
-  ['a ping in pieces', [serverFrame(OPCODE.ping, text(1), false)], 1002],
-  ['a continuation of nothing', [serverFrame(OPCODE.continuation, text(1))], 1002],
-  ['a message within another', [serverFrame(OPCODE.text, text(1), false), serverFrame(OPCODE.text, text(1))], 1002],
-  ['half a close code', [serverFrame(OPCODE.close, text(1))], 1002],
-  ['no close code', [serverFrame(OPCODE.close, Buffer.from([0x03, 0xed]))], 1002],
-  ['a reason that is no UTF-8', [serverFrame(OPCODE.close, Buffer.from([0x03, 0xe8, 0xff]))], 1007],
-  ['no UTF-8', [serverFrame(OPCODE.text, Buffer.from([0xff]))], 1007],
+  ['a fragmented ping', [serverFrame(OPCODE.ping, text(1), false)], 1002],
+  ['a continuation without a message', [serverFrame(OPCODE.continuation, text(1))], 1002],
+  ['a message inside a fragmented message', [serverFrame(OPCODE.text, text(1), false), serverFrame(OPCODE.text, text(1))], 1002],
+  ['a truncated close code', [serverFrame(OPCODE.close, text(1))], 1002],
+  ['an invalid close code', [serverFrame(OPCODE.close, Buffer.from([0x03, 0xed]))], 1002],
+  ['a reason that is not UTF-8', [serverFrame(OPCODE.close, Buffer.from([0x03, 0xe8, 0xff]))], 1007],
+  ['text that is not UTF-8', [serverFrame(OPCODE.text, Buffer.from([0xff]))], 1007],
   ['a message that is too large', [serverFrame(OPCODE.text, text(1_001)).subarray(0, 10)], 1009],
   ['fragments that are too large', [serverFrame(OPCODE.text, text(600), false), serverFrame(OPCODE.continuation, text(600))], 1009],
-  ['a length beyond numbers', [Buffer.from([0x82, 127, ...Array(8).fill(0xff)])], 1009],
-])('ends at %s', (_name, pieces, code) => {
+  ['a length beyond the safe integers', [Buffer.from([0x82, 127, ...Array(8).fill(0xff)])], 1009],
+])('closes on %s', (_name, pieces, code) => {
   const { heard, room } = hear(pieces, 1_000);
   expect([heard.at(-1), room.bytes]).toEqual([`breach ${code}`, 0]);
 });
 
-it('has no more room for what is unfinished than it was given', () => {
+it('limits the memory for incomplete frames', () => {
   const half = serverFrame(OPCODE.binary, text(900)).subarray(0, 20);
   expect(hear([half], 1_000, 800)).toMatchObject({ heard: ['breach 1009'], room: { bytes: 0 } });
   const { room, unfinished } = hear([half], 1_000, 1_000);
@@ -102,19 +102,19 @@ it('has no more room for what is unfinished than it was given', () => {
   expect(room.bytes).toBe(0);
 });
 
-it('gives room back with each message, though no piece ends where a message does', () => {
+it('releases memory with each message, even if no chunk ends at a message boundary', () => {
   const message = Buffer.concat([serverFrame(OPCODE.text, text(100), false), serverFrame(OPCODE.continuation, text(100))]);
   const shifted = Buffer.concat([message.subarray(50), message.subarray(0, 50)]);
   const { heard, room } = hear([message.subarray(0, 50), ...Array(20).fill(shifted)], 1_000, 1_000);
   expect([heard, room.bytes]).toEqual([Array(20).fill(`message ${text(100)}${text(100)}`), 100]);
 });
 
-it('keeps nothing of empty fragments', () => {
+it('stores no empty fragments', () => {
   const empty = Array(100).fill(serverFrame(OPCODE.continuation, text(0), false));
   expect(hear([serverFrame(OPCODE.text, text(0), false), ...empty]).unfinished?.fragments).toHaveLength(0);
 });
 
-it('survives rubbish', () => {
+it('survives garbage', () => {
   fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 8 }), (pieces) => {
       const { room, unfinished } = hear(
@@ -128,7 +128,7 @@ it('survives rubbish', () => {
   );
 });
 
-it.each([0, 125, 126, 65_535, 65_536])('writes a client frame of %i bytes masked', (length) => {
+it.each([0, 125, 126, 65_535, 65_536])('writes a masked client frame of %i bytes', (length) => {
   const frame = clientFrame(OPCODE.text, text(length), 0x01020304);
   const start = frame.length - length;
   const payload = frame.subarray(start).map((byte, index) => byte ^ (frame[start - 4 + (index % 4)] as number));

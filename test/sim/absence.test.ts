@@ -1,6 +1,6 @@
-// Who was away for a while comes back: a process that stood still, however long, is a member again under the coordinator
-// that the others have meanwhile; a seed that was cut off waits longer than machines that are paid for load; and who
-// wrote the verdict waits for a seed that missed the end.
+// Tests nodes that return after an absence. A stalled process rejoins under the current coordinator, however long it
+// stalled. A seed that was cut off waits longer than the paid load instances. The node that wrote the verdict waits for
+// a seed that missed the end.
 
 import { expect, it } from 'vitest';
 import { runSeed } from '../../tools/sim/run-seed.ts';
@@ -10,7 +10,7 @@ import { calmSpec, fault } from './calm-spec.ts';
 
 const LOAD_MS = 10_000;
 const AWAY_MS = 20_000;
-/** T0 is at about 6 s, the plan lasts 30 s. */
+/** T0 is at about 6 s, and the plan lasts 30 s. */
 const NEAR_END_MS = 32_000;
 
 interface Played {
@@ -19,7 +19,7 @@ interface Played {
   readonly elections: number;
 }
 
-/** A calm cluster whose first node carries no load, as a seed. */
+/** Simulates an otherwise fault-free cluster whose first node carries no load, like a seed. */
 function play(strike: FaultSpec, seed: number, { isLedBySeed = false } = {}): Played {
   const calm = calmSpec({ faults: [strike], healMs: strike.atMs + strike.durationMs });
   const nodes = calm.nodes.map((node, index) => (index === 0 ? { ...node, role: 'witness' as const } : { ...node, voter: !isLedBySeed }));
@@ -35,7 +35,7 @@ function play(strike: FaultSpec, seed: number, { isLedBySeed = false } = {}): Pl
   return { exits: world?.nodes.map(({ exit }) => exit) ?? [], failure: failure?.message ?? null, elections: counts.elections };
 }
 
-it('a machine that is busy holds no elections where the seed leads: its run is slower, and ends as planned', () => {
+it('a busy machine causes no election if the seed leads: the run is slower, and ends as planned', () => {
   for (let seed = 1; seed <= 12; seed++) {
     const { exits, failure, elections } = play(fault('sigstop', LOAD_MS, 0, 5_000), seed, { isLedBySeed: true });
     expect(failure, `seed ${seed}`).toBeNull();
@@ -45,11 +45,11 @@ it('a machine that is busy holds no elections where the seed leads: its run is s
 });
 
 it.each<[string, FaultSpec]>([
-  ['a seed that stood still', fault('sigstop', LOAD_MS, 0, AWAY_MS)],
-  ['a load node that stood still', fault('sigstop', LOAD_MS, 3, AWAY_MS)],
+  ['a stalled seed', fault('sigstop', LOAD_MS, 0, AWAY_MS)],
+  ['a stalled load node', fault('sigstop', LOAD_MS, 3, AWAY_MS)],
   ['a seed that was cut off', fault('isolate', LOAD_MS, 0, AWAY_MS)],
-  ['a seed that stood still when the run ended', fault('sigstop', NEAR_END_MS, 0, 9_000)],
-])('%s comes back and learns the verdict', (_, strike) => {
+  ['a seed that was stalled when the run ended', fault('sigstop', NEAR_END_MS, 0, 9_000)],
+])('%s returns and receives the verdict', (_, strike) => {
   for (let seed = 1; seed <= 12; seed++) {
     const { exits, failure } = play(strike, seed);
     expect(failure, `seed ${seed}`).toBeNull();

@@ -1,5 +1,5 @@
-// The checkers can fail: for each promise a bug that breaks it is put into an otherwise sound cluster, and exactly that
-// alarm is expected; without the bug the same cluster is clean.
+// Tests that the simulator's checkers can fail. For each guarantee, a bug that violates it is injected into an
+// otherwise correct cluster, and exactly that alarm is expected. Without the bug, the same cluster is clean.
 
 import { describe, expect, it } from 'vitest';
 import type { NodeConfig } from '../../node/core/config.ts';
@@ -24,7 +24,7 @@ const withTiming = (config: NodeConfig, timing: Partial<NodeConfig['timing']>): 
 });
 const isPast = (world: World, ms: number): boolean => world.agenda.nowMs > ms;
 
-/** Same header and hash, other content: a fold that depends on more than the set of entries. */
+/** Keeps the header and hash but changes the content, so that the state depends on more than the set of entries. */
 function forget(entry: Entry, world: World): Entry {
   if (entry.kind !== 'claim') return entry;
   const changed = { ...entry, body: { ...entry.body, claims: [] } } as Entry;
@@ -33,12 +33,12 @@ function forget(entry: Entry, world: World): Entry {
 }
 
 const crashed = calmSpec({ faults: [fault('crash-for-good', 12_000, 3)], healMs: 30_000 });
-/** Its last seconds were recorded and reached nobody. */
+/** The node's last seconds were recorded but never delivered. */
 const cutOffAndCrashed = calmSpec({ faults: [fault('isolate', 9_000, 3, 10_000), fault('crash-for-good', 12_500, 3)], healMs: 30_000 });
 const stopped = calmSpec({ faults: [fault('sigstop', 12_000, 3, 20_000)], healMs: 34_000 });
 const isolated = calmSpec({ faults: [fault('isolate', 12_000, 3, 20_000)], healMs: 34_000 });
 
-/** A coordinator that takes silence for consent: on every tick somebody seems to have answered its last heartbeat. */
+/** A coordinator that treats silence as acknowledgment: on every tick, some node appears to have responded to its last heartbeat. */
 function selfAssured(event: NodeEvent, node: SimNode, world: World): NodeEvent {
   const leader = node.state?.leader ?? null;
   if (event.type !== 'tick' || leader === null || !isPast(world, 12_000)) return event;
@@ -80,7 +80,7 @@ function withStarted(summary: Summary, by: number): Summary {
   return { ...summary, load: { ...summary.load, groups } };
 }
 
-/** A shard cannot begin before its node is told to run it, which is only moments before T0. */
+/** A shard cannot begin before its node is instructed to run it, which happens only moments before T0. */
 const withLateShards = (spec: ReturnType<typeof calmSpec>) => ({
   ...spec,
   plan: { ...spec.plan, shards: spec.plan.shards.map((shard) => ({ ...shard, startMs: shard.startMs + 3_000 })) },
@@ -88,7 +88,7 @@ const withLateShards = (spec: ReturnType<typeof calmSpec>) => ({
 
 const BUGS: readonly Bug[] = [
   {
-    name: 'every node takes itself for the founder',
+    name: 'every node considers itself the founder',
     spec: calmSpec(),
     sabotage: { config: (config) => ({ ...config, founder: config.self }) },
     alarm: /^P1: .* both act in term 1/,
@@ -100,13 +100,13 @@ const BUGS: readonly Bug[] = [
     alarm: /^P1: .*acknowledgements within the lease/,
   },
   {
-    name: 'a coordinator takes silence for consent',
+    name: 'a coordinator treats silence as acknowledgment',
     spec: calmSpec({ faults: [fault('isolate', 12_000, 'coordinator', 20_000)], healMs: 34_000 }),
     sabotage: { event: selfAssured },
     alarm: /^P1: .* act at the same time/,
   },
   {
-    name: 'one node folds an entry differently',
+    name: 'one node applies an entry differently',
     spec: calmSpec(),
     sabotage: {
       event: (event, node, world) => {
@@ -121,7 +121,7 @@ const BUGS: readonly Bug[] = [
     alarm: /^P2: .*differ in their view/,
   },
   {
-    name: "one node loses another's later entries for ever",
+    name: "one node permanently loses another's later entries",
     spec: calmSpec({ healMs: 5_000 }),
     sabotage: {
       event: (event, node) => {
@@ -137,7 +137,7 @@ const BUGS: readonly Bug[] = [
     alarm: /^P2: .*holds n03's entries up to/,
   },
   {
-    name: 'an owner takes its lease for longer than it is',
+    name: 'an owner assumes a longer lease than it has',
     spec: isolated,
     sabotage: {
       config: (config, node) => (node.index === 3 ? withTiming(config, { ownerLeaseMs: config.timing.ownerLeaseMs + 3_500 }) : config),
@@ -145,7 +145,7 @@ const BUGS: readonly Bug[] = [
     alarm: /^P3: shard \d+ runs on n03 .* and on /,
   },
   {
-    name: 'workers of a stopped node ignore that their lease has passed',
+    name: 'workers of a stopped node ignore that their lease has expired',
     spec: stopped,
     sabotage: { workersIgnoreGrant: true },
     alarm: /^P3: shard \d+ runs on n03 .* and on /,
@@ -192,7 +192,7 @@ const BUGS: readonly Bug[] = [
     alarm: /^P4: shard \d+ stopped early on n\d+, and all that happened was sigstop/,
   },
   {
-    name: 'a run ends although it has nodes enough',
+    name: 'a run ends although it has enough nodes',
     spec: { ...crashed, mustComplete: true },
     sabotage: {
       event: (event, _node, world) =>
@@ -210,22 +210,22 @@ const BUGS: readonly Bug[] = [
         return { ...effects, exit: null };
       },
     },
-    alarm: /^P5: n02 is still there \d+ ms after the run was sealed/,
+    alarm: /^P5: n02 is still running \d+ ms after the run was sealed/,
   },
   {
-    name: 'nobody gives up without a coordinator',
+    name: 'no node gives up without a coordinator',
     spec: calmSpec({ faults: [fault('isolate', 12_000, 3, 80_000)], healMs: 90_000 }),
     sabotage: { config: (config) => withTiming(config, { graceMs: 300_000 }) },
-    alarm: /^P5: n03 is still there \d+ ms after it last heard a coordinator/,
+    alarm: /^P5: n03 is still running \d+ ms after its last contact with a coordinator/,
   },
   {
-    name: 'load goes on with nobody there to stop it',
+    name: 'load continues with no node to stop it',
     spec: { ...stopped, manifest: { ...stopped.manifest, onNodeLoss: { kind: 'tolerate', percent: 100 } } },
     sabotage: { workersIgnoreGrant: true },
     alarm: /^P5: load of n03 runs/,
   },
   {
-    name: 'nobody waits for the verdict',
+    name: 'no node waits for the verdict',
     spec: calmSpec({ healMs: 5_000 }),
     sabotage: { event: (event) => (event.type === 'judged' ? null : event) },
     alarm: /^P5: .*the run ended without a verdict/,
@@ -258,7 +258,7 @@ const BUGS: readonly Bug[] = [
     alarm: /^P6: .* counts window \d+ of .* twice/,
   },
   {
-    name: 'the gap of a lost node is not told',
+    name: 'the gap of a lost node is not reported',
     spec: cutOffAndCrashed,
     sabotage: {
       effects: (effects) => {
@@ -269,55 +269,55 @@ const BUGS: readonly Bug[] = [
     alarm: /^P6: window \d+ of n03 is neither in the report of .* nor listed as missing/,
   },
   {
-    name: 'the report keeps quiet about load that was away',
+    name: 'the report omits load that was missing',
     spec: crashed,
     sabotage: { summary: withoutReasons },
-    alarm: /^P4: load of group-\d+ was away for \d+ ms, and no reason names it/,
+    alarm: /^P4: load of group-\d+ was absent for \d+ ms, and no reason names it/,
   },
   {
-    name: 'the report keeps quiet about a worker that died just before the end',
+    name: 'the report omits a worker that died just before the end',
     spec: calmSpec({ faults: [fault('worker-crash', 35_000, 3, 1_400)], healMs: 37_500 }),
     sabotage: { summary: withoutReasons },
-    alarm: /^P4: \d+ endpoints went with their worker, and no reason says so/,
+    alarm: /^P4: \d+ endpoints were lost with their worker, and no reason reports it/,
   },
   {
-    name: 'the report misses load that ran',
+    name: 'the report lists load as missing that ran',
     spec: calmSpec(),
     sabotage: { summary: withFalseReason },
-    alarm: /^P4: the report misses load of group-\d+ for 9 s, and it ran but for \d+ ms/,
+    alarm: /^P4: the report shows missing load of group-\d+ for 9 s, but it was absent for only \d+ ms/,
   },
   {
-    name: 'the report counts an endpoint too many',
+    name: 'the report counts one endpoint too many',
     spec: calmSpec(),
     sabotage: { summary: (summary) => withStarted(summary, 1) },
     alarm: /^P4: the report has \d+ endpoints of group-\d+ started, and \d+ were/,
   },
   {
-    name: 'the report counts an endpoint too few',
+    name: 'the report counts one endpoint too few',
     spec: calmSpec(),
     sabotage: { summary: (summary) => withStarted(summary, -1) },
     alarm: /^P4: 1 endpoints that were started are neither in the report nor discarded/,
   },
   {
-    name: 'the report leaves a gap out',
+    name: 'the report omits a gap',
     spec: cutOffAndCrashed,
     sabotage: { summary: (summary) => ({ ...summary, integrity: { ...summary.integrity, gaps: [] } }) },
     alarm: /^P6: window \d+ of n03 is in no gap of the report/,
   },
   {
-    name: 'the report makes a gap shorter than it is',
+    name: 'the report understates a gap',
     spec: cutOffAndCrashed,
     sabotage: { summary: withoutSeconds },
     alarm: /^P6: \d+ windows with load of n03 are lost, and the report says at most 0 s/,
   },
   {
-    name: 'anybody may give orders',
+    name: 'unsigned commands are accepted',
     spec: calmSpec({ faults: [fault('forged-order', 12_000, 2)], healMs: 20_000 }),
     sabotage: { config: (config) => ({ ...config, verifyOrder: () => true }) },
-    alarm: /^P7: n02 took an order that the operator did not sign/,
+    alarm: /^P7: n02 accepted a command that the operator did not sign/,
   },
   {
-    name: 'entries are taken under a name that did not write them',
+    name: 'entries are accepted under the name of a node that did not write them',
     spec: calmSpec(),
     sabotage: {
       event: (event, node) => {
@@ -335,7 +335,7 @@ describe('checkers raise the alarm', () => {
   });
 });
 
-describe('and only then', () => {
+describe('checkers raise no false alarm', () => {
   it.each(BUGS)('is clean without: $name', ({ spec }) => {
     expect(runSeed(spec.seed, { spec }).failure?.message ?? 'clean').toBe('clean');
   });

@@ -1,6 +1,5 @@
-// A small cluster in which nothing goes wrong by itself, drawn from a fixed seed, to which a test adds exactly the
-// faults it wants. All its endpoint shards run from T0 (about 6 s) for half a minute, so that whatever strikes meets
-// running load.
+// A small fault-free cluster, drawn from a fixed seed, to which a test adds the faults that it needs. All its endpoint
+// shards run from T0 (about 6 s) for half a minute, so that every fault hits running load.
 
 import type { Shard } from '../../node/plan/plan-types.ts';
 import { drawPlainSpec } from '../../tools/sim/draw.ts';

@@ -1,7 +1,7 @@
-// A machine that its vendor takes back: its node is told, hands over and is gone before the machine is. Whatever the
-// loss policies say, nothing was lost: the run completes, every shard is carried to its end by somebody, never by two
-// at once (P3, by the simulator's checkers), and the gap of a shard that moves is bounded: by the stop and a round for
-// an ordinary node's, by an election and the old leases for the coordinator's own.
+// Tests an instance that its provider reclaims: the node is notified, hands over its shards and exits before the
+// instance ends. Under every loss policy, nothing counts as lost. The run completes, and every shard is finished by
+// some node and never runs on two at once (P3, checked by the simulator). The gap of a moved shard is limited: by the
+// stop and one round for an ordinary node, and by an election and the old leases for the coordinator.
 
 import { describe, expect, it } from 'vitest';
 import { GAVE_BACK, type Manifest } from '../../node/core/messages.ts';
@@ -11,7 +11,7 @@ import type { World } from '../../tools/sim/world.ts';
 import { calmSpec, fault } from './calm-spec.ts';
 
 const NOTICE_MS = 15_000;
-/** The shortest that a vendor gives: Google's 30 s, less the time until the node asks. */
+/** The shortest notice of any provider: Google's 30 s, minus the time until the node polls. */
 const MACHINE_MS = 25_000;
 const GRACE_MS = 2_000;
 const ORDINARY = 3;
@@ -20,7 +20,7 @@ type Policies = Pick<Manifest, 'onNodeLoss' | 'onCoordinatorLoss'>;
 const POLICIES: readonly [string, Policies][] = [
   ['losses end the run', { onNodeLoss: { kind: 'fail' }, onCoordinatorLoss: 'terminate' }],
   ['losses are tolerated', { onNodeLoss: { kind: 'tolerate', percent: 0 }, onCoordinatorLoss: 'terminate' }],
-  ['losses are made good', { onNodeLoss: { kind: 'reassign' }, onCoordinatorLoss: 'reelect' }],
+  ['lost load is reassigned', { onNodeLoss: { kind: 'reassign' }, onCoordinatorLoss: 'reelect' }],
 ];
 
 function play(target: Target, policies: Policies, seed: number): { world: World; failure: string } {
@@ -34,11 +34,11 @@ function play(target: Target, policies: Policies, seed: number): { world: World;
     },
   };
   const { failure } = runSeed(seed, { spec, sabotage: watch });
-  if (world === undefined) throw new Error('nothing was played');
+  if (world === undefined) throw new Error('the simulation did not run');
   return { world, failure: failure === null ? 'clean' : `${failure.promise} ${failure.message}` };
 }
 
-/** Longest time that a shard ran nowhere between its first start and its end. */
+/** Returns the longest time for which any shard ran on no node between its first start and its end. */
 function gapMsMax(world: World): number {
   let longest = 0;
   for (const runs of world.runs) {
@@ -67,7 +67,7 @@ describe.each(POLICIES)('a planned departure where %s', (_, policies) => {
       expect(undelivered(world), told).toEqual([]);
       const left = world.nodes.filter(({ exit }) => exit === 'stoppedByOperator');
       expect(left, told).toHaveLength(1);
-      // Nobody was counted out as lost.
+      // No node was declared lost.
       const downs = (finalChain(world)?.decisions ?? []).flatMap((entry) => (entry.kind === 'down' ? entry.body.nodes : []));
       expect(
         downs.map(({ node, silentMs }) => [node, silentMs]),
@@ -82,7 +82,7 @@ describe.each(POLICIES)('a planned departure where %s', (_, policies) => {
   });
 });
 
-it('a machine that goes in the middle of handing over is a lost node, by its policy', () => {
+it('an instance that ends during the handover is a lost node under its policy', () => {
   const calm = calmSpec({ faults: [fault('spot-notice', NOTICE_MS, ORDINARY, 100, GRACE_MS)], healMs: NOTICE_MS + MACHINE_MS });
   const manifest: Manifest = { ...calm.manifest, onNodeLoss: { kind: 'fail' } };
   const { failure, counts } = runSeed(1, { spec: { ...calm, manifest } });

@@ -1,5 +1,5 @@
-// Swarms under the cost model (tools/sim/costs.ts): cases in which the coordinator's event loop, the distance between
-// regions or a long history decide the outcome. The benchmark swarm-1000 plays the full size.
+// Tests swarms under the cost model (tools/sim/costs.ts), in cases where the coordinator's event loop, the distance
+// between regions or a long history decides the outcome. The swarm-1000 benchmark simulates the full size.
 
 import { expect, it } from 'vitest';
 import { missedGoals, runSwarm, SWARM_1000, type SwarmCase } from '../../tools/sim/swarm-run.ts';

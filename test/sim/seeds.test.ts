@@ -1,5 +1,5 @@
-// The whole-cluster simulator in CI: a fixed range of seeds, every seed that ever failed (seeds.txt), and the property
-// that makes a seed worth noting down: it plays the same run every time. `npm run sim` plays thousands.
+// Runs the whole-cluster simulator in CI: a fixed range of seeds, every seed that ever failed (seeds.txt), and a check
+// that a seed always gives the same run. `npm run sim` runs thousands of seeds.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -34,7 +34,7 @@ describe('seeds', () => {
 });
 
 describe('a seed', () => {
-  it.each([3, 18, 46])('%i plays the same run twice', (seed) => {
+  it.each([3, 18, 46])('%i gives the same run twice', (seed) => {
     const lines: string[] = [];
     const again: string[] = [];
     const first = runSeed(seed, { write: (line) => lines.push(line) });
@@ -42,11 +42,11 @@ describe('a seed', () => {
     expect(lines.length).toBeGreaterThan(500);
     expect(again).toEqual(lines);
     expect(second.traceHash).toBe(first.traceHash);
-    // Watching changes nothing.
+    // Tracing does not affect the run.
     expect(runSeed(seed).traceHash).toBe(first.traceHash);
   });
 
-  it('plays another run than its neighbour', () => {
+  it('gives a different run than the next seed', () => {
     expect(runSeed(3).traceHash).not.toBe(runSeed(4).traceHash);
   });
 });

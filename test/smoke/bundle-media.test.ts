@@ -1,6 +1,6 @@
-// The worker's bundle, in a folder that has no node_modules above it, has media by batched system calls: koffi's addon
-// came along and is loaded. Without it the worker would run as well, by node:dgram and at half the density, and nothing
-// else would tell.
+// Tests that the bundled worker loads koffi's native addon in a folder with no node_modules above it, and so sends
+// media with batched system calls. Without the addon, the worker would silently fall back to node:dgram at half the
+// capacity.
 
 import { fork } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,6 @@
-// The line that `npm test` ends with, on runs that vitest itself made of planted files: what passes, fails, is skipped
-// with and without a reason, does not load, and leaves an error behind. A green line over a red run is the defect to
-// find.
+// Tests the count line that `npm test` ends with, by running vitest on generated files: tests that pass, fail, are
+// skipped with or without a reason, fail to load, or leave an unhandled error. The line must never report success for a
+// failed run.
 
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -32,7 +32,7 @@ async function countOf(sources: Record<string, string>) {
     pool: 'threads',
   });
   await vitest.close();
-  // The inner run marks this process as failed, as it should for a command line; here it is the expected outcome.
+  // The inner run sets a failing exit code on this process, which is expected here.
   process.exitCode = exitCode;
   return { line: countLine(reporter.counts), skips: reporter.skips };
 }
@@ -58,14 +58,14 @@ describe('the count line', () => {
     expect(line).toBe('1 passed, 1 failed');
   });
 
-  it('counts an error that no test carries', async () => {
+  it('counts an unhandled error outside any test', async () => {
     const { line } = await countOf({
       'a.test.ts': `it('one', async () => { Promise.reject(new Error('lost')); await new Promise(setImmediate); });`,
     });
     expect(line).toBe('1 passed, 1 failed');
   });
 
-  it('counts a hook of a suite that throws', async () => {
+  it('counts a suite hook that throws', async () => {
     const { line } = await countOf({
       'a.test.ts': `import { afterAll } from 'vitest';
         describe('suite', () => { it('one', () => {}); afterAll(() => { throw new Error('left behind'); }); });`,

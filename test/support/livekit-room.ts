@@ -1,7 +1,7 @@
-// A stand-in for a LiveKit server with one room: it checks tokens, speaks the signalling of two peer connections, and
-// forwards sound, VP8 and data. It is strict where the real one is: tracks are announced before they are sent, and a
-// participant is told of only when the data channels of its subscribing connection are open. That LiveKit's own client
-// works with it (test/long/webrtc-livekit.test.ts) is what makes it a judge.
+// A mock LiveKit server with one room. It verifies tokens, handles the signaling for two peer connections, and forwards
+// audio, VP8 and data. It is as strict as the real server: tracks must be announced before they are sent, and a
+// participant is announced only after the data channels of its subscriber connection are open.
+// test/long/webrtc-livekit.test.ts validates the mock against LiveKit's official client.
 
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
@@ -38,7 +38,7 @@ interface Track {
   readonly info: TrackInfo;
   readonly cid: string;
   section?: RtcSection | undefined;
-  /** By SSRC. */
+  /** Simulcast layer index by SSRC. */
   readonly layers: Map<number, number>;
 }
 
@@ -57,14 +57,14 @@ function identityOf({ url = '', headers }: IncomingMessage): string | null {
 
 export class LivekitRoom {
   readonly lab = new LinkLab();
-  /** By identity, also those who have left. */
+  /** Participants by identity, including those that have left. */
   readonly guests = new Map<string, Guest>();
   readonly hosts: readonly string[];
   url = '';
   readonly #server = createServer((_, response) => response.writeHead(404).end());
   readonly #sockets = new WebSocketServer({ noServer: true });
 
-  /** Its own address, and those of its guests. */
+  /** Takes the server's address, followed by the addresses of its participants. */
   constructor(...hosts: string[]) {
     this.hosts = hosts;
     this.#server.on('upgrade', (request, socket, head) => {
@@ -93,18 +93,18 @@ export class LivekitRoom {
 
 class Guest {
   readonly info: ParticipantInfo;
-  /** All that it has asked. */
+  /** All requests received from this participant. */
   readonly requests: SignalRequest['message'][] = [];
   readonly #room: LivekitRoom;
   readonly #socket: WebSocket;
   readonly #links = new Map<SignalTarget, Link>();
   readonly #early: string[] = [];
   readonly #tracks: Track[] = [];
-  /** Each has its place here, from 1, as mid and SSRC. */
+  /** Subscribed tracks. The 1-based index of a track is its mid and its SSRC. */
   readonly #taken: { readonly track: Track; quality: number }[] = [];
   readonly #channels: Channel[] = [];
   #offers = 0;
-  /** How many of the taken were in the last offer, and in the last answer. */
+  /** Number of subscribed tracks in the last offer and in the last answer. */
   #offered = 0;
   #answered = -1;
 

@@ -1,10 +1,10 @@
-// The order of test files: the longest first, so that a run does not end with one long file while the other core has
-// nothing left to do. Vitest knows durations from the run before, which a fresh clone has not had; then the ones below
-// go first and the rest by size.
+// Orders test files longest first, so that a run does not end with one long file while the other core is idle. Vitest
+// uses the durations of the previous run. A fresh clone has none, so the files listed below go first and the rest are
+// ordered by size.
 
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** Longest first. A name that is missing here costs a few seconds at the end of a run and nothing else. */
+/** Longest first. A missing name only costs a few seconds at the end of a run. */
 const longest: readonly string[] = [
   'package',
   'artifacts-run',

@@ -1,4 +1,4 @@
-// A packet engine on loopback for tests: real sockets, a series that keeps everything, and scripts that are short.
+// A media engine on loopback for tests, with real sockets, series that retain every value, and short packet scripts.
 
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { createRng } from '../../node/base/rng.ts';
@@ -12,7 +12,7 @@ import { keepSeries } from './media-series.ts';
 
 export const networkKinds = linuxCalls() === null ? (['dgram'] as const) : (['mmsg', 'dgram'] as const);
 
-/** PCMU, 20 ms, one packet of 160 bytes for ever. */
+/** PCMU: one 160-byte packet every 20 ms, repeated indefinitely. */
 export const tone: PacketScript = {
   kind: 'audio',
   codec: 'PCMU',
@@ -27,7 +27,7 @@ export interface MediaLab {
   readonly engine: MediaEngine;
   readonly series: ReturnType<typeof keepSeries>;
   readonly taints: string[];
-  /** A stream of the tone in both directions, with whatever `init` changes. */
+  /** Opens a bidirectional stream of the tone. `init` overrides the defaults. */
   readonly stream: (port: MediaPort, to: { host: string; port: number }, init?: Partial<MediaStreamInit>) => MediaStream;
   readonly close: () => void;
 }

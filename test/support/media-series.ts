@@ -1,9 +1,9 @@
-// A MediaSeries that keeps everything, for tests to look into.
+// A MediaSeries that retains every value for tests to inspect.
 
 import type { MediaSeries } from '../../node/media/engine-types.ts';
 
 export interface KeptSeries extends MediaSeries {
-  /** Values of each trend, in the order they came. */
+  /** The values of each trend, in the order they were recorded. */
   readonly values: Record<TrendName, number[]>;
   readonly sums: Record<CounterName, number>;
   readonly losses: { lost: number; kept: number };

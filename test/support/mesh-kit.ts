@@ -1,5 +1,4 @@
-// Real meshes on loopback for tests: each records what its handlers were given, and all are stopped at the end of the
-// test.
+// Real meshes on loopback for tests. Each mesh records the arguments of its handlers, and all are stopped after the test.
 
 import { createHash, randomBytes } from 'node:crypto';
 import { afterEach } from 'vitest';
@@ -29,7 +28,7 @@ export interface MeshKitInit extends Partial<Omit<MeshInit, 'handlers'>> {
   request?: MeshInit['handlers']['request'];
 }
 
-/** A started mesh; listens on a free loopback port unless told otherwise. */
+/** Starts a mesh. By default it listens on a free loopback port. */
 export async function startMesh(init: MeshKitInit = {}): Promise<Recorded> {
   const recorded = { gossip: [], messages: [], ups: [], downs: [] } as unknown as Omit<Recorded, 'mesh'>;
   const created = await createMesh({
@@ -52,7 +51,7 @@ export async function startMesh(init: MeshKitInit = {}): Promise<Recorded> {
   return { mesh: created.value, ...recorded };
 }
 
-/** For meshes that a test stops itself. */
+/** Stops a mesh before the end of the test. */
 export async function stopMesh(recorded: Recorded): Promise<void> {
   running.delete(recorded.mesh);
   await recorded.mesh.stop();

@@ -1,5 +1,5 @@
-// A receiver of metrics on loopback that answers as it is told: remote write on /api/v1/write, OTLP on /v1/metrics,
-// whatever comes kept as it came.
+// A mock metrics receiver on loopback that responds with a configurable status. It accepts remote write on
+// /api/v1/write and OTLP on /v1/metrics, and stores every request unchanged.
 
 import { createServer, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -22,7 +22,7 @@ async function bodyOf(request: IncomingMessage): Promise<Buffer> {
   return Buffer.concat(parts);
 }
 
-/** `status` 0: never an answer. */
+/** With `status` 0, the receiver never responds. */
 export async function startMetricsReceiver(status = 200): Promise<MetricsReceiver> {
   const received: Received[] = [];
   const server = createServer((request, response) => {

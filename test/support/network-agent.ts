@@ -1,4 +1,5 @@
-// A program on a host of the lab: it echoes on the ports that it is started with, and tries the network when its parent asks.
+// A program that runs on a host of the test network. It echoes on the ports given as arguments, and probes the network
+// on request of its parent process.
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -10,7 +11,7 @@ const socketFor = (address: string) => createSocket(isIPv6(address) ? 'udp6' : '
 const arrivals: { sentMs: number; atMs: number }[] = [];
 
 const deeds = {
-  /** 'open', 'silent', or the code of the error. */
+  /** Returns 'open', 'silent', or the error code. */
   reach(protocol: 'tcp' | 'udp', address: string, port: number, patienceMs: number): Promise<string> {
     const { promise, resolve } = Promise.withResolvers<string>();
     const onError = (error: NodeJS.ErrnoException | null) => error && resolve(String(error.code));
@@ -23,7 +24,7 @@ const deeds = {
     socket.on('message', () => resolve('open')).connect(port, address, () => socket.send('?', onError));
     return promise.finally(() => socket.close());
   },
-  /** Datagrams of 1,000 bytes, each with its time. */
+  /** Sends timestamped datagrams of 1,000 bytes. */
   async send(address: string, port: number, count: number, gapMs: number): Promise<void> {
     const socket = socketFor(address);
     const bytes = Buffer.alloc(1000);
@@ -34,7 +35,7 @@ const deeds = {
     }
     socket.close();
   },
-  /** Of such datagrams, since the last question. */
+  /** Returns the timestamped datagrams received since the last call. */
   arrivals: async () => arrivals.splice(0),
 };
 export type Deeds = typeof deeds;

@@ -1,5 +1,6 @@
-// Network faults against the real kernel, without scout and watchdog: `here` gets the faults, `there` and `swarm` are its
-// neighbours. `here` has a firewall, NAT for a container and a qdisc of its own, and every fault must leave them as they were.
+// Tests network faults against the real kernel, without the scout and the watchdog. Faults are injected on `here`;
+// `there` and `swarm` are its neighbors. `here` has an existing firewall, NAT for a container and a qdisc, all of which
+// every fault must leave unchanged.
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,7 +13,7 @@ import type { Deeds } from './network-agent.ts';
 import { type Need, needsCapability } from './parts.ts';
 
 export const PORTS = { ssh: 22, dns: 53, lifeline: 4001, sip: 5060, redis: 6379 } as const;
-/** Of `here`, and leads to the container. */
+/** A port of `here` that is forwarded to the container. */
 export const PUBLISHED_PORT = 8080;
 
 export function needsNetworkLab(): Need {
@@ -24,7 +25,7 @@ export function needsNetworkLab(): Need {
 }
 
 export interface Agent extends LabHost {
-  /** One at a time. */
+  /** Runs an action on the agent. Calls must not overlap. */
   ask<Deed extends keyof Deeds>(deed: Deed, ...args: Parameters<Deeds[Deed]>): Promise<Awaited<ReturnType<Deeds[Deed]>>>;
 }
 
@@ -82,7 +83,7 @@ export async function openNetworkLab() {
   const state = (): string => here.run(['sh', '-c', 'nft --handle list ruleset && tc -details qdisc show && ip -brief link']);
   const perform = (step: object): string => here.run((step as Run).run, (step as Run).input);
 
-  /** Throws with the words of a refusal. */
+  /** Runs `look` while the fault is injected. Throws the error messages if the fault is rejected. */
   async function during<Options>(type: HostFault<Options>, written: unknown, look: () => Promise<void>, other: Partial<HostContext> = {}) {
     const before = state();
     const changes = await type.changes(type.options.parse(written), { ...context, ...other });
@@ -110,7 +111,7 @@ export async function openNetworkLab() {
   return { swarm, here, there, container, host, during, close };
 }
 
-/** Only silence is judged by a short wait, which a slow machine cannot fail. */
+/** Only an expected 'silent' uses a short timeout, so a slow machine cannot fail the check. */
 export async function finds(expected: string, from: Agent, protocol: 'tcp' | 'udp', address: string, port: number): Promise<void> {
   const found = await from.ask('reach', protocol, address, port, expected === 'silent' ? 50 : 20_000);
   expect(found, `${protocol} from ${from.address} to ${address} port ${port}`).toBe(expected);

@@ -1,5 +1,5 @@
-// The machine's own Node, when it is one that cannot run the program itself: what somebody has who installs quilt-swarm
-// on a Debian or a CI image of today.
+// Finds the system's Node.js if it is too old to run the program, as is typical when quilt-swarm is installed on Debian
+// or a CI image.
 
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { PrintedEvent } from '../../node/commands/parts/once/events.ts';
 import type { SwarmKit } from './swarm-kit.ts';
 
-/** Hours of load that --once must not wait for. */
+/** Over an hour of load, which --once must not wait for. */
 const LOAD = { endpoints: 100, shape: [{ ramp: '100%', over: '10m' }, { hold: '1h' }] };
 
 export const groupOf = (type: string, behavior: object, more: object = {}): object => ({ type, load: LOAD, behavior, ...more });

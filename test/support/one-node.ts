@@ -1,5 +1,5 @@
-// One node under test, told by hand what its clock and the network say: for tables about election, leases and guards.
-// Others' entries come from a scribe.
+// A single node under test, driven with explicit clock and network events, for table tests of elections, leases and
+// guards. The test supplies the log entries of the other nodes.
 
 import type { NodeConfig } from '../../node/core/config.ts';
 import type { Effects, NodeEvent, Restored } from '../../node/core/events.ts';
@@ -12,7 +12,7 @@ type Local<E = NodeEvent> = E extends NodeEvent ? Omit<E, 'nowMs'> : never;
 
 export interface OneNode {
   readonly state: NodeState;
-  /** Advances the clock without telling the node. */
+  /** Advances the clock without sending the node a tick. */
   at(ms: number): void;
   give(event: Local): Effects;
   tick(ms: number): Effects;
@@ -20,7 +20,7 @@ export interface OneNode {
   learn(entries: readonly Entry[]): Effects;
 }
 
-/** Five load nodes, of which a is the founder. As a committee, three make a majority. */
+/** Five load nodes, of which `a` is the founder. In a committee of these five, three are a majority. */
 export const VOTERS: readonly NodeId[] = ['a', 'b', 'c', 'd', 'e'];
 
 export function createOne(self: NodeId, over: Partial<NodeConfig> = {}, restored?: Restored): OneNode {

@@ -1,5 +1,5 @@
-// Runs a script in a network namespace that ends with it. Chromium gathers no candidate on loopback, so there is a veth pair;
-// both of its ends are inside, and nothing can leave.
+// Runs a script in a temporary network namespace. Chromium gathers no ICE candidates on loopback, so the namespace has
+// a veth pair. Both ends are inside the namespace, so no traffic can leave it.
 
 import { execFile, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -24,17 +24,18 @@ const SET_UP = [
 const UNSHARE = ['--net', 'sh', '-c', SET_UP, 'sh'];
 
 export function needsOwnNetwork(...parts: SystemPart[]): Need {
-  const probe = (): string => (spawnSync('unshare', [...UNSHARE, 'true']).status === 0 ? '' : 'no network namespace can be made here');
+  const probe = (): string =>
+    spawnSync('unshare', [...UNSHARE, 'true']).status === 0 ? '' : 'cannot create a network namespace on this machine';
   return needsCapability(probe, 'unshare', 'ip', ...parts);
 }
 
-/** For a server at the other end of a virtual cable (tools/lab/janus/cable.ts). */
+/** For tests with a server at the other end of a veth pair (tools/lab/janus/cable.ts). */
 export const needsCable = (...parts: SystemPart[]): Need =>
   needsCapability(missingForCable, 'ip', 'setpriv', 'unshare', 'nsenter', ...parts);
 
 export const needsChromiumInOwnNetwork = (): Need => needsOwnNetwork('chromium');
 
-/** What the script printed, as JSON. */
+/** Returns the script's output, parsed as JSON. */
 export async function runInOwnNetwork<Result>(script: URL, ...args: string[]): Promise<Result> {
   const { stdout } = await promisify(execFile)('unshare', [...UNSHARE, process.execPath, fileURLToPath(script), ...args], {
     timeout: 100_000,
@@ -42,5 +43,5 @@ export async function runInOwnNetwork<Result>(script: URL, ...args: string[]): P
   return JSON.parse(stdout);
 }
 
-/** For machines that boot in containers (tools/lab/boot). */
+/** For tests that boot machines in containers (tools/lab/boot). */
 export const needsBootLab = (): Need => needsCable('systemd-nspawn');

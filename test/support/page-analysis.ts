@@ -1,5 +1,6 @@
-// An analysis for tests of its page: that of a stored run, with a timeline of any length and width, and with a text of
-// the test's choice wherever people or targets can name something. Values jump about, which is the worst case for size.
+// Builds an analysis for tests of the HTML report. It is based on a stored run, has a timeline of any length and width,
+// and uses the given text for every name that users or targets control. The values are erratic, which is the worst case
+// for page size.
 
 import { readFileSync } from 'node:fs';
 import type { Analysis } from '../../node/report/analysis/types.ts';

@@ -1,5 +1,6 @@
-// What a test needs that a machine may lack. `needs` puts optional programs on the PATH of the test file
-// (program-gate.ts). When one is missing, the test is skipped with the reason in its title; in CI, `needs` throws instead.
+// Test prerequisites that a machine may lack. `needs` puts optional programs on the PATH of the test file
+// (program-gate.ts). When one is missing, the test is skipped with the reason in its title; in CI, `needs` throws
+// instead.
 //
 //   const sipp = needs('sipp');
 //   describe.skipIf(sipp.isMissing)(sipp.title('exec supervises SIPp'), () => { ... });
@@ -46,14 +47,14 @@ export interface Need {
   title: (title: string) => string;
 }
 
-/** The need for a given list of missing programs. Throws in CI, so that the file's tests fail instead of being skipped. */
+/** Returns the prerequisite for a list of missing programs. Throws in CI, so that the file's tests fail instead of being skipped. */
 export function needOf(missing: readonly string[], isInCi: boolean): Need {
   const reason = missing.length === 0 ? '' : `${missing.join(' and ')} not found; npm test -- --install may install it`;
   if (reason !== '' && isInCi) throw new Error(`a part that this test needs is missing in CI: ${reason}`);
   return needFor(reason);
 }
 
-/** For a reason that no package can remove. The test is skipped in CI as well. */
+/** Skips for a reason that installing a package cannot fix. The test is skipped in CI as well. */
 export const needFor = (reason: string): Need => ({
   isMissing: reason !== '',
   reason,
@@ -68,7 +69,7 @@ export function needs(...parts: SystemPart[]): Need {
   return needOf(missing, isCi() && !isBare);
 }
 
-/** Programs, and a capability of the machine that `probe` may use them to check. It returns why the test cannot run, or ''. */
+/** Requires programs and a machine capability. `probe` may use the programs, and returns why the test cannot run, or ''. */
 export function needsCapability(probe: () => string, ...parts: SystemPart[]): Need {
   const programs = needs(...parts);
   return programs.isMissing ? programs : needFor(probe());

@@ -1,17 +1,18 @@
-// Random values of any PER table, and the ways down to each of its fields, so that a field is tested because it exists.
+// Generates random values for any PER type, and the paths to each of its fields, so that every field is tested
+// automatically.
 
 import { unreachable } from '../../node/base/assert.ts';
 import type { Rng } from '../../node/base/rng.ts';
 import type { Range, Shape, Type } from '../../node/wire/per/schema.ts';
 
-/** Names of fields and alternatives, from the outside in. */
+/** Names of fields and alternatives, outermost first. */
 export type Path = readonly string[];
 
 export interface Draw {
   readonly rng: Rng;
   /** Whether an optional field or an alternative that is not on the path may be drawn. */
   readonly allows?: (name: string, type: Type) => boolean;
-  /** A value to take instead of a random one. */
+  /** Returns a value to use instead of a random one. */
   readonly given?: (name: string, type: Type) => unknown;
 }
 
@@ -24,7 +25,7 @@ function isPossible({ shape }: Type): boolean {
   return shape.kind === 'choice' ? membersOf(shape).some(([, type]) => isPossible(type)) : shape.kind !== 'unsupported';
 }
 
-/** To every member of every type within `type`. A type that stands in several places is entered at the first. */
+/** Returns the path to every member of every type within `type`. A type that occurs in several places is expanded only at the first. */
 export function pathsOf({ shape }: Type, seen = new Set<Shape>()): Path[] {
   if (shape.kind === 'list') return pathsOf(shape.item, seen);
   if (shape.kind === 'open') return pathsOf(shape.inner, seen);
@@ -34,7 +35,7 @@ export function pathsOf({ shape }: Type, seen = new Set<Shape>()): Path[] {
   return members.length === 0 ? [[]] : members.flatMap(([name, type]) => pathsOf(type, seen).map((path) => [name, ...path]));
 }
 
-/** The ends of a range come often, and so does every number of bytes. */
+/** Favors the ends of the range, and covers every encoded length. */
 function randomInteger(rng: Rng, range: Range): number {
   const min = Math.max(range.min, -(2 ** 31));
   const max = range.max === Infinity ? 2 ** 31 - 1 : range.max;
@@ -44,7 +45,7 @@ function randomInteger(rng: Rng, range: Range): number {
 
 const randomSize = (rng: Rng, { min, max }: Range): number => Math.min(min + rng.below(rng.below(16) === 0 ? 200 : 8), max);
 
-/** Has what `path` names. Values thin out with depth, so that recursive ones end. */
+/** Returns a value that contains the member at `path`. Values get sparser with depth, so that recursive types terminate. */
 export function randomValue(type: Type, draw: Draw, path: Path = [], depth = 0): unknown {
   const { shape } = type;
   const { rng, allows, given } = draw;
@@ -98,7 +99,7 @@ export function randomValue(type: Type, draw: Draw, path: Path = [], depth = 0):
     case 'recursive':
       return randomValue(shape.resolve(), draw, path, depth);
     case 'unsupported':
-      throw new Error('a table demands a field that it does not support');
+      throw new Error('a PER type requires an unsupported field');
     default:
       return unreachable(shape);
   }

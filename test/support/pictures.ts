@@ -1,4 +1,4 @@
-// Pictures of a stream and their payloads, for the tests of node/wire/pictures.
+// Video frames and their payloads, for the tests of the video payload formats.
 
 import { PICTURE_FORMATS } from '../../node/wire/pictures/formats.ts';
 import type { Picture, VideoCodec } from '../../node/wire/pictures/types.ts';
@@ -16,7 +16,7 @@ export const pictureOf = (changes: Partial<Picture>): Picture => ({
   ...changes,
 });
 
-/** Each is written into the middle of memory that is full of `dirt`. */
+/** Writes each payload into the middle of a buffer that is filled with `filler`. */
 export function payloadsOf(codec: VideoCodec, picture: Picture, dirt = 0xa5): Buffer[] {
   const format = PICTURE_FORMATS[codec];
   return Array.from({ length: format.packetCount(picture) }, (_, index) => {

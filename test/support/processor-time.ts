@@ -1,23 +1,24 @@
-// Tells the reporter what a test file cost in processor time, its own and that of the processes that it started and
-// waited for: on a shared machine the only figure that two runs can be compared by. Loaded before every test file
-// (test/vitest.config.ts); tools/count-reporter.ts shows the dearest files.
+// Reports the CPU time of a test file, including the child processes that it waited for. On a shared machine, this is
+// the only metric that is comparable between runs. Loaded before every test file (test/vitest.config.ts);
+// tools/count-reporter.ts lists the most expensive files.
 
 import { readFileSync } from 'node:fs';
 import { afterAll } from 'vitest';
 
 declare module 'vitest' {
   interface TaskMeta {
-    /** Of the whole file, in milliseconds. */
+    /** CPU time of the whole file, in milliseconds. */
     processorMs?: number;
   }
 }
 
-/** Linux counts in hundredths of a second here, whatever its own tick is (proc(5), sysconf(_SC_CLK_TCK)). */
+/** Linux reports these times in hundredths of a second, regardless of the kernel's tick rate (proc(5), sysconf(_SC_CLK_TCK)). */
 const TICK_MS = 10;
 
 function spentMs(): number {
   try {
-    // After the name, which may hold blanks: utime, stime, cutime and cstime are the fields 14 to 17, and 12 are gone.
+    // utime, stime, cutime and cstime are fields 14 to 17. The first two fields are removed, because the name may
+    // contain spaces.
     const fields = readFileSync('/proc/self/stat', 'utf8')
       .replace(/^.*\) /s, '')
       .split(' ');
@@ -28,7 +29,7 @@ function spentMs(): number {
   }
 }
 
-/** A worker that runs several files begins each where the last one ended. */
+/** A worker may run several files, so each file reports the time since the previous one. */
 const shared = globalThis as { toldProcessorMs?: number };
 
 // biome-ignore lint/correctness/noEmptyPattern: vitest reads from the pattern which fixtures the hook wants.

@@ -1,4 +1,4 @@
-// Restricts PATH before every test file (test/vitest.config.ts), and tells the reporter which programs the file declared.
+// Restricts PATH before every test file (test/vitest.config.ts), and reports which programs the file declared.
 
 import { afterAll } from 'vitest';
 import { restrictPath } from './program-gate.ts';

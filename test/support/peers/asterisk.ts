@@ -1,5 +1,6 @@
-// Asterisk with its H.323 channel (ooh323) on loopback, out of a Debian 11 in the cache folder. It runs by that Debian's
-// own loader and libraries, so only making the Debian needs root. It has G.711 and the numbers of `NUMBERS`.
+// Runs Asterisk with its H.323 channel (ooh323) on loopback, from a Debian 11 image in the cache folder. It uses the
+// image's loader and libraries, so only building the image needs root. It supports G.711 and serves the numbers in
+// `NUMBERS`.
 
 import { execFile } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -25,39 +26,39 @@ const DIAL_PLAN = {
   [NUMBERS.echo]: ['Answer()', 'Echo()'],
   [NUMBERS.pin]: ['Answer()', ...READ_PIN, 'Echo()'],
   [NUMBERS.earlyPin]: ['Progress()', 'Playtones(440)', ...READ_PIN, 'StopPlaytones()', 'Answer()', 'Echo()'],
-  // Asterisk may lose the cause of a call that it ends at once.
+  // Asterisk may lose the cause code of a call that it ends immediately.
   [NUMBERS.busy]: ['Wait(0.3)', 'Busy()'],
   [NUMBERS.congestion]: ['Wait(0.3)', 'Congestion()'],
   [NUMBERS.pressing]: ['Answer()', 'Wait(1)', 'SendDTMF(42#)', 'Echo()'],
 };
 
 export interface AsteriskInit {
-  /** Lines of ooh323.conf. */
+  /** Additional lines for ooh323.conf. */
   readonly settings?: readonly string[];
-  /** Of 127.0.0.1, that it may call. */
+  /** Ports on 127.0.0.1 that Asterisk may call. */
   readonly peerPorts?: readonly number[];
 }
 
 export interface Asterisk {
   readonly server: string;
-  /** Calls `alias` at that port, and connects who answers to one of its own numbers. */
+  /** Calls `alias` at the given port, and connects the callee to one of Asterisk's numbers. */
   readonly call: (port: number, alias: string, number: string) => Promise<unknown>;
-  /** Those that it has read so far, without the #. */
+  /** Returns the PINs read so far, without the #. */
   readonly pins: () => string[];
   readonly stop: () => Promise<void>;
 }
 
-/** Makes the Debian when it is not there. */
+/** Builds the Debian image if it does not exist. */
 export function needsAsterisk(): Need {
   if (process.platform !== 'linux' || process.arch !== 'x64') return needFor('Asterisk is run on Linux for x64 only');
   if (existsSync(debianFolder(DEBIAN))) return needFor('');
-  if (process.getuid?.() !== 0) return needFor('making the Debian for Asterisk needs root');
+  if (process.getuid?.() !== 0) return needFor('building the Debian image for Asterisk needs root');
   if (declarePrograms('debootstrap').length > 0) return needFor('debootstrap not found: apt-get install debootstrap');
   try {
     withMachinePath(() => cachedDebian(DEBIAN));
     return needFor('');
   } catch (error) {
-    return needFor(`the Debian for Asterisk could not be made: ${String(error).trim().split('\n').at(-1)}`);
+    return needFor(`cannot build the Debian image for Asterisk: ${String(error).trim().split('\n').at(-1)}`);
   }
 }
 
@@ -77,7 +78,7 @@ function filesOf(root: string, folder: string, port: number, { settings = [], pe
       ...Object.entries(DIAL_PLAN).flatMap(([number, steps]) => steps.map((step, index) => `exten => ${number},${index + 1},${step}`)),
     ],
     ooh323: [
-      // Without a name of its own it dies when it calls a name.
+      // Without an h323id, Asterisk crashes when it calls an alias.
       ['[general]', 'h323id=asterisk', 'bindaddr=127.0.0.1', `port=${port}`, 'gatekeeper=DISABLE', `logfile=${folder}/h323`],
       ['[callers]', 'type=user', 'ip=127.0.0.1'],
       ...peerPorts.map((each) => [`[peer${each}]`, 'type=peer', 'ip=127.0.0.1', `port=${each}`]),
@@ -93,7 +94,7 @@ export async function startAsterisk(init: AsteriskInit = {}): Promise<Asterisk> 
     writeFileSync(join(folder, `${name}.conf`), `${lines.join('\n')}\n`);
   const libraries = `${root}/usr/lib/x86_64-linux-gnu`;
   const loader = [`${libraries}/ld-linux-x86-64.so.2`, '--library-path', `${libraries}:${root}/usr/lib`];
-  // It keeps a history in the home folder.
+  // Asterisk writes a history file to the home folder.
   const words = [`HOME=${folder}`, ...loader, `${root}/usr/sbin/asterisk`, '-C', join(folder, 'asterisk.conf')];
   const daemon = startDaemon('env', [...words, '-fnv']);
   const stop = (): Promise<void> => daemon.stop().then(() => rmSync(folder, { recursive: true, force: true }));

@@ -1,4 +1,5 @@
-// baresip as a phone: it says a tone, keeps what it hears in a file, and is operated over its control connection.
+// Runs baresip as a phone. It plays a tone, records the received audio to a file, and is operated over its control
+// connection.
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -9,7 +10,7 @@ import type { Phone } from './phone.ts';
 import { freePort, isUdpPortTaken } from './ports.ts';
 
 export interface BaresipOptions {
-  /** Of its account, such as `mediaenc=srtp`. */
+  /** Account parameters, such as `mediaenc=srtp`. */
   readonly account?: readonly string[];
   readonly config?: readonly string[];
 }

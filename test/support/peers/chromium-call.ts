@@ -1,5 +1,5 @@
-// A script for own-network.ts: one call between our peer connection and a page of the endpoint type `browser`. It prints
-// what both have recorded, and Chromium's own last statistics. Its argument is a CallInit as JSON.
+// A script for network-namespace.ts: makes one call between our peer connection and a page of the `browser` endpoint
+// type. It prints the metrics of both sides and Chromium's final statistics. Its argument is a CallInit as JSON.
 
 import { execFileSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
@@ -27,23 +27,23 @@ export interface CallInit {
   readonly codec: VideoCodec;
   readonly offerer: 'we' | 'chromium';
   readonly isLayered: boolean;
-  /** Of the packets of video, both ways, every one in so many is dropped. */
+  /** Drops every nth video packet in both directions. */
   readonly dropsEvery?: number;
-  /** Our address is not among the browser's targets, and we do not learn its. */
+  /** Leaves our address out of the browser's targets, and ignores the browser's candidates. */
   readonly isUnlisted?: boolean;
 }
 
-/** By series: the mean of a trend, the share of a rate, the sum of a counter. */
+/** Value by series: the mean of a trend, the ratio of a rate, or the sum of a counter. */
 type Figures = Readonly<Record<string, number>>;
 
 export interface CallResult {
   readonly ours: Figures;
   readonly browser: Figures;
-  /** By type and kind: `inbound-rtp video`. */
+  /** Keyed by type and kind, such as `inbound-rtp video`. */
   readonly stats: Readonly<Record<string, Figures>>;
   readonly troubles: readonly string[];
   readonly publishers: readonly string[];
-  /** What came to the page's STUN server, which is no target. */
+  /** Number of packets received by the page's STUN server, which is not a target. */
   readonly strayCount: number;
 }
 

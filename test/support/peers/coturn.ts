@@ -1,4 +1,4 @@
-// coturn on loopback, over UDP, TCP and TLS, with one user. It relays to 127.0.0.1 and refuses 127.0.0.9.
+// Runs coturn on loopback over UDP, TCP and TLS, with one user. It relays to 127.0.0.1 and rejects 127.0.0.9.
 
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -11,7 +11,7 @@ import { freePort, isUdpPortTaken } from './ports.ts';
 export const TURN_USER = { username: 'ann', credential: 'secret' };
 
 export interface Coturn {
-  /** Of all three: it tells TLS by the first bytes. */
+  /** The port for all three transports. coturn detects TLS from the first bytes. */
   readonly port: number;
   /** PEM, self-signed, for `localhost`. */
   readonly certificate: string;

@@ -1,16 +1,16 @@
-// A foreign program that a test starts, waits for, and stops by its own process id. Whatever happens in the test,
-// nothing is left behind.
+// Starts a third-party program for a test, waits until it is ready, and stops it by its process ID, so that no process
+// is left behind.
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 
 export interface Daemon {
   readonly pid: number;
-  /** Everything it has printed so far, both streams. */
+  /** Returns everything it has printed so far on stdout and stderr. */
   readonly output: () => string;
-  /** Types a line into it. */
+  /** Writes a line to its stdin. */
   readonly type: (line: string) => void;
-  /** Its exit code once it has ended by itself, or null for a signal. */
+  /** Resolves to its exit code, or to null if a signal ended it. */
   readonly ended: Promise<number | null>;
   readonly stop: () => Promise<void>;
 }
@@ -19,7 +19,7 @@ const KILL_AFTER_MS = 3_000;
 
 export function startDaemon(command: string, args: readonly string[], cwd?: string): Daemon {
   const child: ChildProcess = spawn(command, args, { cwd, stdio: 'pipe' });
-  // Who has ended reads no more.
+  // Writing to a process that has exited fails; ignore the error.
   child.stdin?.on('error', () => {});
   let text = '';
   for (const stream of [child.stdout, child.stderr]) stream?.on('data', (data: Buffer) => (text += data.toString('latin1')));
@@ -39,7 +39,7 @@ export function startDaemon(command: string, args: readonly string[], cwd?: stri
   };
 }
 
-/** Polls until `isReady`; rejects with what the program said when it ended or took too long. */
+/** Polls until `isReady`. Rejects with the program's output if it exits or times out. */
 export async function whenReady(daemon: Daemon, isReady: () => boolean | Promise<boolean>, withinMs = 10_000): Promise<void> {
   let isEnded = false;
   void daemon.ended.then(() => {
@@ -47,12 +47,12 @@ export async function whenReady(daemon: Daemon, isReady: () => boolean | Promise
   });
   const untilMs = performance.now() + withinMs;
   while (!(await isReady())) {
-    if (isEnded || performance.now() > untilMs) throw new Error(`a peer did not get ready: ${daemon.output().slice(-2000)}`);
+    if (isEnded || performance.now() > untilMs) throw new Error(`a peer did not become ready: ${daemon.output().slice(-2000)}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }
 
-/** A port that was free a moment ago may be somebody's now: starts once more, with others. */
+/** Retries once with other ports, because another process may have taken a port since it was found free. */
 export async function withOtherPorts<T>(start: () => Promise<T>): Promise<T> {
   try {
     return await start();

@@ -1,5 +1,6 @@
-// Kamailio as registrar and proxy, from Debian's package, with users in memory. One child for UDP: with more, 180 may
-// overtake 200, which is a test of its own. Digest is switched on by a definition; the password of every user is `pw`.
+// Runs Debian's Kamailio as a registrar and proxy, with users in memory. It uses one UDP worker by default, because
+// more workers can reorder the 180 and 200 responses, which a separate test covers. A define enables digest
+// authentication; every user's password is `pw`.
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -56,7 +57,7 @@ request_route {
 export interface KamailioOptions {
   readonly isDigest?: boolean;
   readonly children?: number;
-  /** Where one was before. */
+  /** The port of a previous instance, for restarts. */
   readonly port?: number;
 }
 

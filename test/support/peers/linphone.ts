@@ -1,4 +1,4 @@
-// linphone as a phone, without its window: it says a tone and does what is typed.
+// Runs linphone as a headless phone. It plays a tone and takes commands on stdin.
 
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,7 +30,7 @@ enabled=0
 `;
   writeFileSync(join(folder, 'rc'), config);
   writeFileSync(join(folder, 'tone.wav'), tone());
-  // Without a place for its database at home it never listens, and does not say so.
+  // Without a folder for its database under HOME, linphone silently fails to listen.
   mkdirSync(join(folder, '.local/share/linphone'), { recursive: true });
   const daemon = startDaemon('env', [`HOME=${folder}`, 'linphone-daemon', '--config', join(folder, 'rc'), '--auto-answer']);
   await whenReady(daemon, () => isUdpPortTaken(port));
@@ -45,7 +45,7 @@ enabled=0
   };
 }
 
-/** What it says into the call: ten seconds of 440 Hz, 8 kHz, 16 bits. */
+/** Returns the audio to play in a call: ten seconds of 440 Hz at 8 kHz, 16 bits. */
 function tone(): Buffer {
   const samples = Int16Array.from({ length: 80_000 }, (_, at) => 8_000 * Math.sin((2 * Math.PI * 440 * at) / 8_000));
   const head = Buffer.from(`RIFF....WAVEfmt ${'.'.repeat(20)}data....`, 'latin1');

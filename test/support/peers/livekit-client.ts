@@ -1,5 +1,5 @@
-// LiveKit's own client as a program, `livekit-client.ts URL TOKEN`: it publishes a small camera, subscribes to everybody,
-// prints what it has decoded, and sends every message back.
+// LiveKit's official client as a program: `livekit-client.ts URL TOKEN`. It publishes a small video track, subscribes
+// to all participants, prints what it has decoded, and echoes every data message.
 
 import {
   AudioStream,

@@ -1,6 +1,5 @@
-// A UDP proxy that loses, repeats and swaps datagrams by a seed: faults that are the same in every run, which no
-// network offers. It stands before one server; every client gets a socket of its own towards it, so answers find their
-// way back.
+// A UDP proxy that drops, duplicates and reorders datagrams. It is seeded, so the faults are the same in every run. It
+// forwards to one server and uses a dedicated socket per client to route the responses back.
 
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
@@ -14,10 +13,10 @@ export interface LossyProxy {
 
 export interface Faults {
   readonly seed: number;
-  /** Shares of all datagrams, both directions. */
+  /** Fractions of all datagrams, in both directions. */
   readonly loss?: number;
   readonly repeat?: number;
-  /** Held back until the next one of its direction has passed, or 30 ms. */
+  /** A swapped datagram is delayed until the next one in its direction has passed, or for 30 ms. */
   readonly swap?: number;
 }
 

@@ -1,11 +1,11 @@
-// Packet loss made by the kernel: a table of its own in nftables that drops a share of the datagrams to or from ports of
-// loopback. Nothing else on the machine is touched, and the table is gone when the test is.
+// Packet loss in the kernel: a dedicated nftables table drops a fraction of the datagrams to or from loopback ports.
+// Nothing else on the machine is changed, and the table is deleted when the test ends.
 
 import { execFileSync } from 'node:child_process';
 
 /**
- * From now on `percent` is dropped of what goes to UDP `ports` of loopback (4000, or '4000-4010'), or of what comes from
- * them, which captures then lack too. Returns how to end that. Throws without root.
+ * Drops `percent` of the datagrams to or from the loopback UDP `ports` (4000, or '4000-4010'). Datagrams dropped with
+ * 'from' are also missing from captures. Returns a handle to stop the loss. Throws without root.
  */
 export function dropDatagrams(
   ports: number | string,

@@ -1,10 +1,10 @@
-// A telephone that others wrote. It answers by itself.
+// A third-party SIP phone that answers calls automatically.
 
 import type { Daemon } from './daemon.ts';
 
 export interface Phone extends Daemon {
   readonly port: number;
-  /** Keys that it heard. */
+  /** Returns the DTMF digits received. */
   readonly digits: () => string;
   readonly call: (to: string) => void;
   readonly hold: () => void;

@@ -1,5 +1,5 @@
-// Free ports for foreign programs that want to be told one, and whether a UDP port is taken, from the kernel's own
-// table. They lie below those that the kernel gives away by itself, which other tests may get in the next moment.
+// Finds free ports for third-party programs that need an explicit one, and checks the kernel's socket table for ports
+// in use. The ports are below the ephemeral range, from which other tests may be assigned a port at any time.
 
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
@@ -10,7 +10,7 @@ import { createServer } from 'node:net';
 const FIRST = 20_000;
 const LAST = 32_000;
 
-/** A port of 127.0.0.1 that was free a moment ago, for UDP and TCP; even, with the next ones usually free too. */
+/** Returns an even port on 127.0.0.1 that was just free for both UDP and TCP. The following ports are usually free too. */
 export async function freePort(): Promise<number> {
   for (;;) {
     const port = randomInt(FIRST / 2, LAST / 2) * 2;
@@ -23,7 +23,7 @@ export async function freePort(): Promise<number> {
       await once(server, 'listening');
       return port;
     } catch {
-      // Taken: another one.
+      // The port is in use; try another.
     } finally {
       socket.close();
       server.close();
@@ -36,6 +36,6 @@ export const isUdpPortTaken = (port: number): boolean =>
     .toUpperCase()
     .includes(`:${port.toString(16).toUpperCase().padStart(4, '0')} `);
 
-/** Without a connection to it. 0A is the state LISTEN. */
+/** Checks without connecting to the port. 0A is the LISTEN state. */
 export const isTcpPortListening = (port: number): boolean =>
   new RegExp(`:${port.toString(16).padStart(4, '0')} 0+:0000 0A `, 'i').test(readFileSync('/proc/net/tcp', 'latin1'));

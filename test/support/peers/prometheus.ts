@@ -1,5 +1,5 @@
-// Prometheus from Debian's package: scrapes whatever addresses are named to it, takes remote write, and answers
-// queries. On loopback, data in a folder of its own.
+// Runs Debian's Prometheus on loopback with a temporary data folder. It scrapes the given addresses, accepts remote
+// write, and serves queries.
 
 import { mkdtempSync, renameSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,9 +14,9 @@ export interface PrometheusSeries {
 
 export interface Prometheus extends Daemon {
   readonly writeUrl: string;
-  /** From now on these host:port are scraped, each second, as job `scraped`. */
+  /** Sets the host:port targets that are scraped every second as the job `scraped`. */
   scrape(targets: readonly string[]): void;
-  /** An instant query, now. */
+  /** Runs an instant query at the current time. */
   query(expression: string): Promise<PrometheusSeries[]>;
 }
 
@@ -45,7 +45,7 @@ export async function startPrometheus(): Promise<Prometheus> {
     ...daemon,
     writeUrl: `${url}/api/v1/write`,
     scrape(targets) {
-      // Renamed into place: it reads files as they are being written.
+      // Rename the file into place, because Prometheus reads partially written files.
       writeFileSync(`${targetsFile}.new`, JSON.stringify([{ targets }]));
       renameSync(`${targetsFile}.new`, targetsFile);
     },

@@ -1,5 +1,5 @@
-// SIPp as a peer: its embedded scenarios or XML of ours, as caller or as called, with RTP echo. Its exit code is the
-// verdict: 0 when every call went as its scenario says, 1 when one did not.
+// Runs SIPp as a caller or callee, with an embedded scenario or our XML, and with RTP echo. It exits with 0 if every
+// call followed its scenario, and with 1 otherwise.
 
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +18,7 @@ export interface UasOptions {
 
 const COMMON = ['-nostdin', '-i', '127.0.0.1', '-mi', '127.0.0.1', '-buff_size', '4000000'];
 
-/** `scenario`: 'uas', or XML text. */
+/** `scenario` is the name of an embedded scenario, such as 'uas', or XML text. */
 function scenarioFlags(scenario: string): string[] {
   if (!scenario.startsWith('<')) return ['-sn', scenario];
   const file = join(mkdtempSync(join(tmpdir(), 'quilt-sipp-')), 'scenario.xml');
@@ -26,7 +26,7 @@ function scenarioFlags(scenario: string): string[] {
   return ['-sf', file];
 }
 
-/** Answers calls; RTP is echoed where `isEchoing`. Ends by itself after `calls`, when given. */
+/** Answers calls, and echoes RTP if `isEchoing` is set. Exits after `calls` calls, if given. */
 export const startSippUas = (scenario = 'uas', options: UasOptions = {}): Promise<SippUas> =>
   withOtherPorts(() => startOnce(scenario, options));
 
@@ -41,7 +41,7 @@ async function startOnce(scenario: string, { isEchoing = true, calls = 0 }: UasO
   return { ...daemon, port };
 }
 
-/** Makes `calls` calls to sip:`user`@127.0.0.1:`port`; the promise gives the exit code and what SIPp printed. */
+/** Makes `calls` calls to sip:`user`@127.0.0.1:`port`. Resolves to SIPp's exit code and output. */
 export async function runSippUac(
   scenario: string,
   {

@@ -1,5 +1,5 @@
-// tshark as the judge of what we send: captures ports of loopback into a file, then decodes the file with the given
-// ports as SIP. A packet that it calls malformed, or an expert remark of warning or error, is a finding.
+// Uses tshark to validate the packets we send. It captures loopback ports to a file, then decodes the file with the
+// given ports as SIP. Malformed packets and expert info at warning or error level count as findings.
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
@@ -9,25 +9,25 @@ import { startDaemon, whenReady } from './daemon.ts';
 
 export interface Capture {
   readonly stop: () => Promise<void>;
-  /** Fields of each packet that a display filter leaves, one line a packet, tab between fields. */
+  /** Returns the fields of each packet that matches a display filter: one line per packet, with tab-separated fields. */
   readonly decode: (filter: string, fields: readonly string[], decodeAs: readonly string[]) => string[];
-  /** What it says of the RTP from a port. */
+  /** Returns tshark's statistics for the RTP stream from a port. */
   readonly streamFrom: (isPort: (port: number) => boolean) => CapturedQuality | undefined;
 }
 
 export interface CapturedQuality {
   readonly packets: number;
   readonly lost: number;
-  /** Least and most, ms. */
+  /** Minimum and maximum. */
   readonly jitterMs: readonly [number, number];
 }
 
-/** `filter` as in libpcap: 'udp and portrange 20000-20010'. */
+/** `filter` uses libpcap syntax, such as 'udp and portrange 20000-20010'. */
 export async function startCapture(filter: string): Promise<Capture> {
   const file = join(mkdtempSync(join(tmpdir(), 'quilt-tshark-')), 'capture.pcap');
   const daemon = startDaemon('tshark', ['-i', 'lo', '-f', filter, '-w', file, '-F', 'pcap', '-q']);
   await whenReady(daemon, () => daemon.output().includes('Capturing on'));
-  // It says so a moment before the socket is there.
+  // tshark prints this message shortly before its socket is open.
   await new Promise((resolve) => setTimeout(resolve, 700));
   const read = (...flags: string[]): string[] => {
     const answer = spawnSync('tshark', ['-r', file, '-o', 'rtp.heuristic_rtp:TRUE', ...flags], { encoding: 'utf8' });
@@ -44,7 +44,8 @@ export async function startCapture(filter: string): Promise<Capture> {
       return read(...asked, ...decodeAs.flatMap((rule) => ['-d', rule]));
     },
     streamFrom(isPort) {
-      // start, end, from, port, to, port, SSRC, codec, packets, lost (share), three times between packets, three of jitter
+      // Columns: start, end, source, port, destination, port, SSRC, codec, packets, lost (ratio), three packet deltas,
+      // three jitter values.
       const rows = read('-q', '-z', 'rtp,streams').map((line) => line.trim().split(/\s+/));
       const row = rows.find(([, , , port]) => isPort(Number(port)));
       return row && { packets: Number(row[8]), lost: Number(row[9]), jitterMs: [Number(row[14]), Number(row[16])] };
