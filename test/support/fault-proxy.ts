@@ -1,7 +1,6 @@
-// A TCP-level stand-in between an S3 client and its server that breaks requests in the ways networks and stores do:
-// answers an error instead of passing a request on, cuts the connection in the middle of a body, alters a body after it
-// was signed, or never answers. Everything else passes through unchanged. Faults are chosen by a function over the
-// request line and its number, so a test says exactly which request of which kind meets what.
+// Fault-injecting proxy between an S3 client and its server. It can return an error without forwarding, cut the
+// connection mid-body, corrupt a signed body, or never respond. A callback selects the fault from the request line and
+// its sequence number; all other requests pass through unchanged.
 
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -10,21 +9,21 @@ export type Fault =
   | { readonly kind: 'answer'; readonly status: number; readonly body?: string }
   | { readonly kind: 'cut'; readonly afterBytes: number }
   | { readonly kind: 'alter' }
-  /** Passed on, and then the answer is lost. */
+  /** Forwards the request and drops the response. */
   | { readonly kind: 'lose-answer' }
   | { readonly kind: 'silence' };
 
 export interface SeenRequest {
   readonly method: string;
   readonly url: string;
-  /** From 1, of those with the same method. */
+  /** Sequence number among requests with the same method, starting at 1. */
   readonly count: number;
 }
 
 export interface FaultProxy {
   readonly url: string;
   readonly seen: SeenRequest[];
-  /** Null = pass it on. */
+  /** Returns the fault to inject, or null to forward the request. */
   choose: (request: SeenRequest) => Fault | null;
   close(): Promise<void>;
 }
@@ -71,7 +70,7 @@ export async function startFaultProxy(targetUrl: string): Promise<FaultProxy> {
       else answer.pipe(response);
     });
     outgoing.on('error', () => {
-      // Swift sends a body with the answer to a HEAD, over which the parser stumbles after it has the answer.
+      // Swift sends a body in response to HEAD, which causes a parse error after the response has been delivered.
       if (!response.headersSent) response.destroy();
     });
     response.on('close', () => outgoing.destroy());

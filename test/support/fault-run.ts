@@ -1,5 +1,5 @@
-// Seeded runs with planted effects, for tests of the impact of faults: two nodes in two regions, each with a group of its
-// own, and a scout. Arrivals are Poisson's, latencies log-normal with outliers.
+// Generates seeded runs with known effects for the fault impact tests. A run has a scout and two nodes in two regions,
+// each with its own group. Arrivals are Poisson distributed; latencies are log-normal with outliers.
 
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import type { Play, PlayHost } from '../../node/goblin/types.ts';
@@ -30,7 +30,7 @@ export interface Told {
   readonly window: Window;
 }
 
-/** The windows of a node; `fill` records a second, and gives what else is to be in it. */
+/** Returns the windows of a node. `fill` records one second and returns any additional window fields. */
 export function windowsOf(node: string, fill: (second: number, statistics: Statistics) => Partial<Window> & { rows?: Series[] }): Told[] {
   const statistics = createStatistics();
   return Array.from({ length: SECONDS }, (_, second) => {
@@ -48,7 +48,7 @@ export const loadOf = (group: string, owned: number, active = owned): Window['lo
 const exponential = ({ float }: Rng): number => -Math.log(1 - float());
 const normal = (rng: Rng): number => Math.sqrt(2 * exponential(rng)) * Math.cos(2 * Math.PI * rng.float());
 
-/** Node, region and group have one name. */
+/** Generates traffic for a group. The node and its region have the same name as the group. */
 export function traffic(group: 'east' | 'west', seed: number, at: (second: number) => Second = () => ({})): Told[] {
   const rng = createRng(seed);
   return windowsOf(group, (second, statistics) => {
@@ -83,7 +83,7 @@ export function playOf(name: string, fromS: number, toS: number, changes: Partia
 
 export function thresholdOf(selectorText: string, expressionText: string): Threshold {
   const [selector, expression] = [parseSelector(selectorText), parseExpression(expressionText)];
-  if (!selector.ok || !expression.ok) throw new Error(`${selectorText} ${expressionText} is no threshold`);
+  if (!selector.ok || !expression.ok) throw new Error(`invalid threshold: ${selectorText} ${expressionText}`);
   return { ...selector.value, ...expression.value, selectorText, expressionText, abortOnFail: false, delayAbortEvalMs: 0 };
 }
 
@@ -124,7 +124,7 @@ export function summaryOf(told: readonly Told[], changes: Partial<SummaryFacts>,
   return summarize(aggregate, factsOf(changes));
 }
 
-/** Runs in which nothing happens to the target. */
+/** Traffic profiles in which no fault affects the target. */
 export const QUIET: Readonly<Record<string, (second: number) => Second>> = {
   steady: () => ({ mos: 4.3 }),
   'usual errors': () => ({ errorShare: 0.02 }),

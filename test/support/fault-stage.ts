@@ -1,6 +1,8 @@
-// Plays the example of one fault type, as process 1 of network, mount and process namespaces of its own, and prints the host's
-// state before, during and after. The host has what examples name: a process `mixer` in cgroups of its own and under
-// libfaketime, a disk at /srv/recordings, a command `switch-off`, a peer in zone b; and rules of somebody else.
+// Injects the example of one fault type and prints the host state before, during and after. Runs as PID 1 in dedicated
+// network, mount and PID namespaces.
+//
+// The host provides what the examples refer to: a `mixer` process in its own cgroups under libfaketime, a disk at
+// /srv/recordings, a `switch-off` command and a peer in zone b. It also has unrelated firewall rules.
 
 import { execSync, spawn } from 'node:child_process';
 import { existsSync, globSync, mkdirSync, readdirSync, rmdirSync, writeFileSync } from 'node:fs';
@@ -19,7 +21,7 @@ export interface Staged {
   readonly journal: readonly string[];
 }
 
-if (process.pid !== 1) throw new Error('only in namespaces of its own');
+if (process.pid !== 1) throw new Error('must run as PID 1 in dedicated namespaces');
 const [name = '', cgroup = ''] = process.argv.slice(2);
 const sh = (script: string): string => execSync(`set -e; ${script}`, { encoding: 'utf8' });
 
@@ -67,13 +69,13 @@ async function stage(): Promise<Staged> {
   const playing = play(hands, faultOf(name, type?.example, isMoment ? 0 : LONG_MS));
   const first = await playing.first;
   let during = state();
-  await until('the fault shows', () => {
+  await until('the fault takes effect', () => {
     during = state();
     return first.is !== 'applied' || JSON.stringify(during) !== calm;
   });
   const last = await playing.heal();
   await hands.close();
-  // As its supervisor would.
+  // Restart the process, as its supervisor would.
   if (isMoment && !isUp()) startMixer();
   await until('the mixer runs', isUp);
   return { outcomes: [first, last], before, during, after: { ...state(), processes: processes() }, journal: globSync('/srv/journal/*') };

@@ -1,5 +1,5 @@
-// A story (story.ts) with faults: the real core and the real Goblin in every node, on a virtual clock, with hands that
-// only write down what they are asked, and a target that fails while the test says so.
+// Extends the scripted cluster of story.ts with faults. Every node runs the real core and the real fault scheduler on a
+// virtual clock. The fault executors only record their calls, and the test decides when the target fails.
 
 import type { NodeId } from '../../node/core/messages.ts';
 import type { NodeState } from '../../node/core/state.ts';
@@ -45,7 +45,7 @@ export const faultOf = (name: string, over: Partial<PlannedFault> = {}): Planned
   ...over,
 });
 
-/** Times from T0. */
+/** A recorded fault injection. Times are relative to T0. */
 export interface Deed {
   readonly node: NodeId;
   readonly name: string;
@@ -54,7 +54,7 @@ export interface Deed {
 }
 
 export interface GoblinStoryInit extends Partial<Timetable> {
-  /** A letter for the zone of each scout. */
+  /** One letter per scout, naming its zone. */
   readonly zones?: string;
   readonly seed?: number;
   readonly durationMs?: number;
@@ -174,7 +174,7 @@ export function goblinStory(init: GoblinStoryInit) {
     scout,
     order,
     stepWhile,
-    /** From T0; left out: until everybody has gone. */
+    /** Runs until `ms` after T0, or by default until all nodes have exited. */
     until: (ms = Number.POSITIVE_INFINITY): Promise<void> => stepWhile(() => fromT0(story.nowMs()) < ms),
     plays: (): Play[] => playsOf(view),
   };

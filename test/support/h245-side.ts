@@ -1,5 +1,5 @@
-// One side of an H.245 session without a network: it keeps what the session sends and tells. Two are joined by `deliver`,
-// in an order that a seed chooses; or a test plays the peer with `hear`.
+// One side of an H.245 session without a network. Records the messages and events of the session. `deliver` connects
+// two sides in a seeded order; alternatively a test acts as the peer with `receive`.
 
 import { createRng, type Rng } from '../../node/base/rng.ts';
 import { encodeControl } from '../../node/h323/control/own-capabilities.ts';
@@ -61,7 +61,7 @@ export class Side implements ControlOwner {
     return this;
   }
 
-  /** Empties the outbox. */
+  /** Drains the outbox and returns the decoded messages. */
   said(): ControlMessage[] {
     return this.outbox.splice(0).map((pdu) => {
       const decoded = decodePer(MultimediaSystemControlMessage, pdu);
@@ -70,14 +70,14 @@ export class Side implements ControlOwner {
     });
   }
 
-  /** In one packet. Gives the answers. */
+  /** Delivers the messages in one packet and returns the responses. */
   hear(...messages: (ControlMessage | Uint8Array)[]): ControlMessage[] {
     this.outbox.length = 0;
     this.control.receive(Buffer.concat(messages.map((one) => (one instanceof Uint8Array ? one : encodeControl(one)))));
     return this.said();
   }
 
-  /** Gives what it sends then. */
+  /** Advances the clock and returns the messages that the session sends as a result. */
   wait(ms = TIMEOUT_MS): ControlMessage[] {
     this.outbox.length = 0;
     this.#nowMs += ms;
@@ -95,7 +95,7 @@ export class Side implements ControlOwner {
   }
 }
 
-/** Until both are silent, or `packetsMax` have gone. */
+/** Exchanges packets until both outboxes are empty or `packetsMax` packets have been delivered. */
 export function deliver(one: Side, other: Side, rng: Rng = createRng(1), packetsMax = 1000): void {
   for (let count = 0; count < packetsMax && one.outbox.length + other.outbox.length > 0; count++) {
     const isFromOne = other.outbox.length === 0 || (one.outbox.length > 0 && rng.below(2) === 0);

@@ -1,5 +1,5 @@
-// The messages of test/golden/h323-peer.txt, and TPKT by hand: what plays or records H.323 does not frame it with the
-// code under test.
+// Loads the messages of test/golden/h323-peer.txt. Includes an independent TPKT implementation, so that test peers and
+// recorders do not use the code under test for framing.
 
 import { readFileSync } from 'node:fs';
 
@@ -13,7 +13,7 @@ export const PEER_MESSAGES: ReadonlyMap<string, { readonly layer: Layer; readonl
 
 export const framed = (bytes: Uint8Array): Buffer => Buffer.from([3, 0, (bytes.length + 4) >> 8, bytes.length + 4, ...bytes]);
 
-/** Takes the bytes of a connection in any pieces. */
+/** Returns a function that reassembles TPKT messages from arbitrary chunks. */
 export function unframing(onMessage: (bytes: Buffer) => void): (bytes: Uint8Array) => void {
   let rest = Buffer.alloc(0);
   return (bytes) => {

@@ -1,6 +1,6 @@
-// Records what an H.323 stack sends and gets, at its own sockets, and has tshark read all of it in one go. That needs no
-// right to capture and no waiting. Q.931 and RAS are written down with their usual ports; H.245 keeps its own, so tshark
-// finds it only if the address was told properly.
+// Records the traffic of an H.323 stack at its sockets and decodes it with a single tshark run, which needs no capture
+// privileges. Q.931 and RAS are written with their well-known ports. H.245 keeps its actual port, so tshark decodes it
+// only if its address was signaled correctly.
 
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -19,15 +19,15 @@ export interface Recorded {
 }
 
 export interface Decoded extends Recorded {
-  /** By tshark's name; several values have commas between them. */
+  /** Values by tshark field name. Multiple values are comma-separated. */
   readonly fields: Readonly<Record<string, string>>;
 }
 
 const Q931_DISCRIMINATOR = 8;
-/** Big-endian, version 2.4, packets of raw IP. */
+/** Big-endian, version 2.4, link type raw IP. */
 const PCAP_HEADER = Buffer.from('a1b2c3d40002000400000000000000000000ffff00000065', 'hex');
 
-/** Of outgoing connections. */
+/** Wraps `tcp` to record outgoing connections. */
 export function recordingTcp(tcp: Tcp, story: string, into: Recorded[]): Tcp {
   return {
     listen: (port, onPipe) => tcp.listen(port, onPipe),
@@ -84,7 +84,7 @@ export function recordingUdp(network: UdpNetwork, story: string, into: Recorded[
 
 const uint16 = (value: number): number[] => [value >> 8, value & 0xff];
 
-/** A record of a pcap file. No checksums and no sequence numbers: tshark is told not to follow TCP. */
+/** Builds a pcap record. Checksums and sequence numbers are omitted because tshark runs with TCP analysis disabled. */
 function packetOf({ layer, isSent, peer, bytes }: Recorded, ownPort: number): Buffer {
   const ends = [
     { host: '127.0.0.1', port: ownPort },

@@ -1,5 +1,5 @@
-// H.323 stacks on TCP in memory and a clock that the test turns. Peers of other habits are ours with their messages
-// edited on the way, or bare connections on which a test writes what it likes.
+// Test harness for H.323 stacks with in-memory TCP and a manual clock. Other implementations are simulated by rewriting
+// our own messages in transit, or by raw connections that the test writes to.
 
 import { expect } from 'vitest';
 import { assert } from '../../node/base/assert.ts';
@@ -29,10 +29,10 @@ import { TurnedClock } from './turned-clock.ts';
 
 export const CALLER = '192.0.2.1';
 export const CALLEE: Address = { host: '192.0.2.2', port: 1720 };
-/** `admit` refuses it. */
+/** An address that `admit` rejects. */
 export const UNINVITED: Address = { host: '198.51.100.1', port: 1720 };
 
-/** From some of the words fast, tunnel and early. */
+/** Parses a list of the keywords fast, tunnel and early. */
 const proceduresOf = (words: string): Procedures => ({
   isFastConnect: words.includes('fast'),
   isTunnelling: words.includes('tunnel'),
@@ -56,7 +56,7 @@ export interface Watched<Call = H323Call> {
 }
 
 function sure<Value>(result: { ok: true; value: Value } | { ok: false }): Value {
-  assert(result.ok, 'what we send can be read');
+  assert(result.ok, 'sent messages are decodable');
   return result.value;
 }
 
@@ -101,7 +101,7 @@ export class StackLab {
   readonly incoming: Watched<IncomingCall>[] = [];
   readonly stacks: H323Stack[] = [];
   hasPictures = true;
-  /** For the stacks that are made from now on. */
+  /** Overrides for subsequently created stacks. */
   init: Partial<H323StackInit> = {};
   readonly #rng = createRng(21);
 
@@ -123,7 +123,7 @@ export class StackLab {
     return stack.createTerminal({ role: 'terminal', aliases, displayName: 'Ann', procedures: proceduresOf(words), ...init });
   }
 
-  /** It has the number 42. */
+  /** Creates a callee with the number 42. */
   callee(words: string, act = (call: IncomingCall) => call.answer(), { host, port } = CALLEE): Promise<Terminal> {
     const onCall = (call: IncomingCall): void => {
       const events: CallEvent[] = [];
@@ -145,14 +145,14 @@ export class StackLab {
     };
   }
 
-  /** Returns when nothing more happens at once. */
+  /** Places a call and returns once the immediate message exchange has finished. */
   async call(words: string): Promise<Watched> {
     const watched = this.place(await this.terminal(CALLER, words));
     await this.clock.turn(100);
     return watched;
   }
 
-  /** Of every message of call signalling. */
+  /** Rewrites every call signaling message in transit. */
   edit(change: (pdu: H323UuPdu, message: Message) => unknown): void {
     this.tcp.rewrite = (bytes, port) => {
       if (port !== CALLEE.port) return bytes;
@@ -162,7 +162,7 @@ export class StackLab {
     };
   }
 
-  /** A callee that answers each Setup with this and nothing else. */
+  /** Starts a callee that responds to each Setup with exactly these messages. */
   async script(answer: Uint8Array | readonly (Partial<Message> & Pick<Message, 'type'>)[]): Promise<void> {
     await this.tcp.at(CALLEE.host).listen(CALLEE.port, (pipe) => ({
       onOpen() {},
@@ -176,13 +176,13 @@ export class StackLab {
     }));
   }
 
-  /** More from the callee of the first call. */
+  /** Sends an additional message from the callee of the first call. */
   say(message: Partial<Message> & Pick<Message, 'type'>): void {
     const pipe = [...this.tcp.pipes].find((each) => each.localHost() === CALLEE.host);
     pipe?.write(bytesOf([{ callReference: this.sentByCaller()[0]?.callReference ?? 0, isFromCallee: true, ...message }]));
   }
 
-  /** A caller that says this and nothing else. */
+  /** Connects to the callee and sends only these bytes. */
   knock(bytes: Uint8Array): void {
     const pipe: Pipe = this.tcp.at(CALLER).connect(CALLEE, { onOpen: () => pipe.write(bytes), onBytes() {}, onEnd: () => pipe.destroy() });
   }
@@ -191,7 +191,7 @@ export class StackLab {
     return this.tcp.writes.filter(({ host, port }) => host === CALLER && port === CALLEE.port).flatMap(({ bytes }) => messagesOf(bytes));
   }
 
-  /** A line a write: > from the caller, < to it. */
+  /** Returns one line per write: `>` from the caller, `<` to the caller. */
   transcript(): string[] {
     return this.tcp.writes.map(({ host, port, bytes }) => {
       const names = port === CALLEE.port ? messagesOf(bytes).map(messageName) : packetsOf(bytes).map(pduName);
@@ -199,7 +199,7 @@ export class StackLab {
     });
   }
 
-  /** Hangs up what is still there; then no call, connection or port of a call may be left. */
+  /** Hangs up the remaining calls and asserts that no call, connection or per-call port has leaked. */
   async close(): Promise<void> {
     for (const { call } of this.incoming) call.hangUp();
     await this.clock.turn(2000);

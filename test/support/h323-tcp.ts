@@ -1,5 +1,5 @@
-// TCP in memory for the H.323 stack: every step takes a millisecond of the test's clock. Bytes are wiped once they have
-// been read, as a shared buffer would be.
+// In-memory TCP for the H.323 stack. Every step takes one millisecond of the test clock. Bytes are overwritten after
+// they are read, as they would be in a shared buffer.
 
 import type { Clock } from '../../node/base/clock.ts';
 import type { Address, Pipe, PipeReader, Tcp } from '../../node/h323/types.ts';
@@ -8,14 +8,14 @@ export class MemoryTcp {
   readonly listeners = new Map<string, (pipe: Pipe, from: Address) => PipeReader | null>();
   readonly pipes = new Set<Pipe>();
   readonly dialled: Address[] = [];
-  /** `port`: the one that was dialled. */
+  /** All writes. `port` is the port that was dialed. */
   readonly writes: { host: string; port: number; bytes: Uint8Array }[] = [];
-  /** Hosts that answer nothing. */
+  /** Hosts that never respond. */
   readonly silent = new Set<string>();
-  /** Reads are cut to this size. */
+  /** Maximum size of a read. */
   pieceBytes = Infinity;
   queuedBytes = 0;
-  /** What arrives in the place of a write. */
+  /** Transforms each write before delivery. */
   rewrite = (bytes: Uint8Array, _port: number): Uint8Array => bytes;
   readonly #clock: Pick<Clock, 'at' | 'nowMs'>;
   #lastPort = 40_000;

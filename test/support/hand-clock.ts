@@ -1,14 +1,13 @@
-// A RuntimeClock that a test moves by hand: timers fire in order of their time while it is moved, and microtasks get
-// their turn between them.
+// A manually advanced RuntimeClock. Timers fire in order while the clock advances, and microtasks run between them.
 
 import type { RuntimeClock } from '../../node/runtime/components.ts';
 
 export interface HandClock extends RuntimeClock {
-  /** Moves time on by `ms`, firing what is due on the way. */
+  /** Advances the clock by `ms` and fires the timers that become due. */
   advance(ms: number): Promise<void>;
-  /** Time passes without anybody noticing: a busy or paused process. */
+  /** Advances the clock without firing timers, as in a busy or paused process. */
   jump(ms: number): void;
-  /** Sets the wall clock against the monotonic one. */
+  /** Shifts the wall clock relative to the monotonic clock. */
   stepWall(byMs: number): void;
 }
 

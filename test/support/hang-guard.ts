@@ -1,10 +1,10 @@
-// Ends a test process whose event loop stands still: a loop without end cannot be timed out from inside, and vitest
-// waits for it for ever. A thread watches a counter that the loop turns; when it stands for too long, the thread kills
-// the process, which vitest reports as an error and goes on. Loaded before every test file (test/vitest.config.ts).
+// Kills a test process whose event loop is blocked, because vitest cannot time out an infinite loop. A watchdog thread
+// monitors a counter that the event loop increments. If the counter stops, the thread kills the process; vitest reports
+// an error and continues. Loaded before every test file (test/vitest.config.ts).
 
 import { Worker } from 'node:worker_threads';
 
-/** Longer than the longest test that honestly computes without a pause, a simulated cluster on a busy machine. */
+/** Exceeds the longest legitimate synchronous test, a simulated cluster on a busy machine. */
 const stillMsMax = 180_000;
 
 const turns = new Int32Array(new SharedArrayBuffer(4));
@@ -17,12 +17,12 @@ require('node:fs').writeSync(2, 'hang guard: this test process stood still for '
 process.kill(process.pid, 'SIGKILL');
 `;
 
-/** One for each process, however many files it runs. */
+/** Start one watchdog per process, regardless of how many test files it runs. */
 const shared = globalThis as { isGuarded?: boolean };
 
 if (shared.isGuarded !== true) {
   shared.isGuarded = true;
-  // Real timers, taken before a test can replace them by fake ones.
+  // Use real timers, before a test can install fake ones.
   const turn = setInterval(() => {
     Atomics.add(turns, 0, 1);
     Atomics.notify(turns, 0);

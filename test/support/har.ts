@@ -1,5 +1,5 @@
-// HAR files by hand, in few words: what a browser would have written of these requests. Each begins when the one before
-// had ended, or `after` that.
+// Builds HAR files from short request descriptions, as a browser would export them. Each request starts `afterMs` after
+// the previous one ends.
 
 export interface Exchange {
   readonly url: string;
@@ -10,14 +10,14 @@ export interface Exchange {
   readonly status?: number;
   readonly answer?: string | object;
   readonly answerHeaders?: readonly (readonly [string, string])[];
-  /** Of the answer. */
+  /** Content type of the response. */
   readonly type?: string;
-  /** Since the one before had ended. */
+  /** Delay after the end of the previous request. */
   readonly afterMs?: number;
   readonly tookMs?: number;
-  /** The next one does not wait for its end. */
+  /** Whether the next request starts without waiting for this one to end. */
   readonly overlaps?: boolean;
-  /** Of a WebSocket: what the client sent, each a second after the one before. */
+  /** WebSocket messages that the client sent, one second apart. */
   readonly said?: readonly string[];
 }
 

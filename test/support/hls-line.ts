@@ -1,5 +1,5 @@
-// A line and a live stream at its other end, reckoned: players are tried on it without a network, as fast as arithmetic
-// goes. Bytes take the time that the line's rate gives them; playlists say what a server would say at that moment.
+// Simulates a network link and an HLS stream for player tests, without sockets or real time. Transfer times follow from
+// the link rate, and playlists reflect the simulated time of the request.
 
 import type { Channel, Loaded, Wish } from '../../node/hls/channel.ts';
 import type { Place } from '../../node/http/types.ts';
@@ -7,19 +7,19 @@ import type { TurnedClock } from './turned-clock.ts';
 
 export interface StreamInit {
   readonly segmentS: number;
-  /** bit/s by name of the rendition, in the order of the main playlist. */
+  /** Bit rate in bit/s by rendition name, in the order of the multivariant playlist. */
   readonly rates: Readonly<Record<string, number>>;
-  /** Segments in the window; of a recording, all there are. */
+  /** Number of segments in the live window, or the total number for VOD. */
   readonly window: number;
   readonly isLive: boolean;
-  /** Parts of a segment; 0 for none. */
+  /** Number of partial segments per segment, or 0 for none. */
   readonly parts: number;
 }
 
 export interface Line {
   bps: number;
   firstByteMs: number;
-  /** Answers instead of the stream's: a status, or a text. */
+  /** Overrides the response for a path with a status code or a body. */
   answer: (path: string) => number | string | undefined;
 }
 
@@ -84,7 +84,7 @@ export class ReckonedStream {
     return { text: () => '', status: 200, bytes: ((rates[name] ?? 0) * seconds) / 8, heldMs: 0 };
   }
 
-  /** Until what is asked for is there. */
+  /** Returns how long a blocking playlist reload waits for the requested segment or part. */
   #heldMs(query: URLSearchParams): number {
     const segment = query.get('_HLS_msn');
     if (segment === null) return 0;
@@ -98,7 +98,7 @@ export class ReckonedStream {
     return `#EXTM3U\n${lines.join('')}`;
   }
 
-  /** The stream began at the clock's 0. */
+  /** Builds a media playlist. The stream starts at clock time 0. */
   #media(name: string, atMs: number): string {
     const { segmentS, window, isLive, parts } = this.#init;
     const made = isLive ? Math.floor(atMs / 1000 / segmentS + 1e-6) : window;

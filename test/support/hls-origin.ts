@@ -1,4 +1,5 @@
-// A whole viewer, down to its HTTP client, in front of an origin that is a function: on a turned clock, without sockets.
+// Runs a complete viewer, including its HTTP client, against an origin implemented as a function. Uses a manual clock
+// and no sockets.
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { vi } from 'vitest';
@@ -20,7 +21,7 @@ interface Answer {
   readonly afterMs?: number;
 }
 
-/** A text, a status, or more; undefined for some media. */
+/** Returns a body, a status code or a full response. Undefined serves placeholder media. */
 export type Origin = (path: string, atS: number) => Answer | string | number | undefined;
 
 const MEDIA = Buffer.alloc(100_000, 0x47);
@@ -31,7 +32,7 @@ export async function watch(origin: Origin, seconds: number, written: Options = 
   const clock = new TurnedClock(0);
   const asked: (HttpRequest & { readonly atS: number })[] = [];
   const failures: string[] = [];
-  /** By metric; of a rate, what counted for it. */
+  /** Recorded values by metric. For a rate, the values are the matching counts. */
   const values: Record<string, number[]> = {};
   const series = (name: string) => {
     const list = values[name] ?? [];
@@ -57,7 +58,7 @@ export async function watch(origin: Origin, seconds: number, written: Options = 
     });
   };
   vi.spyOn(audience.transport.connections, 'dispatcherOf').mockReturnValue({ dispatch });
-  // The sweep of deadlines has a timer of its own.
+  // The deadline sweep uses its own interval timer.
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   const fail = (cause: string, example: string): void => void failures.push(`${cause}: ${example}`);
   const context = { values: {}, rng: createRng(1), fail, broken: fail, leaving: null as string | null };
@@ -84,5 +85,5 @@ export async function watch(origin: Origin, seconds: number, written: Options = 
   };
 }
 
-/** A playlist in one line: `|` ends a line, `~` is `#EXT-X-`. */
+/** Expands a one-line playlist: `|` is a line break and `~` is `#EXT-X-`. */
 export const playlist = (text: string): string => `#EXTM3U\n${text.replaceAll('|', '\n').replaceAll('~', '#EXT-X-')}\n`;

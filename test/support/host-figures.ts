@@ -1,4 +1,4 @@
-// One look of a scout's meters as plain numbers, by the names that thresholds use.
+// Converts one sample of a scout's host metrics to plain numbers, keyed by the names that thresholds use.
 
 import { seriesLabel } from '../../node/report/series.ts';
 import type { Series } from '../../node/report/stats-types.ts';

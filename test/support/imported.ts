@@ -1,5 +1,5 @@
-// What an imported scenario would really send: its text through the parser that every run uses, and its requests as the
-// HTTP client renders them. Names of answers are given by the test.
+// Shows what an imported scenario would send: parses it with the regular scenario parser and renders its requests with
+// the HTTP client. The test supplies the captured values.
 
 import { ok } from '../../node/base/errors.ts';
 import { compileJourneys } from '../../node/endpoints/http/compile.ts';
@@ -26,7 +26,7 @@ export interface Imported extends ImportedScenario {
 export function imported(text: string, { name = 'source.txt', ...rest }: Partial<ImportSource> & ImportOptions = {}): Imported {
   const made = importScenario({ name, text, ...rest }, rest);
   if (!made.ok) throw new Error(renderProblems(made.problems));
-  // A machine that has everything, and the source as every file.
+  // Every file and command exists. Files other than CSV contain the source text.
   const files = {
     read: (path: string) => ok(Buffer.from(path.endsWith('.csv') ? 'SEQUENTIAL\nann;one\n' : text)),
     fileExists: () => true,
@@ -42,7 +42,7 @@ export interface Sent extends Omit<HttpRequest, 'headers' | 'body'> {
   readonly body: string | undefined;
 }
 
-/** `captured`: as answers would have given them. */
+/** Renders the requests. `captured` holds the values that responses would have provided. */
 export function requestsOf({ options, scenario }: Imported, captured: Readonly<Record<string, string>> = {}): readonly Sent[] {
   const journeys = compileJourneys(options, createStatistics(), () => Buffer.from('a file'));
   const life = { groupIndex: 0, endpointIndex: 0, lifeIndex: 0, meetingIndex: -1, dataRow: -1 };

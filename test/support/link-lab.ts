@@ -1,4 +1,5 @@
-// Links on loopback with a listener that writes everything down, and signalling between two of them by function call.
+// Test harness for WebRTC links on loopback. A listener records all events, and signaling between two links uses direct
+// function calls.
 
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { type OpenSsl, openSsl } from '../../node/media/openssl.ts';
@@ -41,7 +42,7 @@ export class End {
 }
 
 export class LinkLab {
-  /** Added to the clock, so that what is due in minutes can be seen. */
+  /** Offset added to the clock, so that tests can reach timers that are minutes away. */
   #aheadMs = 0;
   readonly clock = createTimers({
     nowMs: () => monotonicNowMs() + this.#aheadMs,
@@ -58,14 +59,14 @@ export class LinkLab {
     this.links = createLinks({ clock: this.clock, network: this.network }, library);
   }
 
-  /** Resolves when what became due has been called. */
+  /** Advances the clock and resolves once the due timers have fired. */
   skip(ms: number): Promise<void> {
     this.#aheadMs += ms;
     this.clock.at(0, () => {});
     return new Promise((resolve) => this.clock.at(this.clock.nowMs(), resolve));
   }
 
-  /** Resolves when it has all its candidates, or has failed. */
+  /** Opens a link and resolves when candidate gathering has completed or failed. */
   async open(init: Partial<LinkInit> = {}): Promise<End> {
     const end = new End(this.links.out);
     const gathered = Promise.withResolvers<End>();
@@ -111,10 +112,10 @@ export class LinkLab {
 export interface Signalling {
   readonly offerer?: Partial<LinkInit>;
   readonly answerer?: Partial<LinkInit>;
-  /** What is changed on the way. */
+  /** Overrides applied to the offer and the answer in transit. */
   readonly offer?: Partial<LinkParameters>;
   readonly answer?: Partial<LinkParameters>;
-  /** With this, the answerer gets no candidates at all, and the offerer these. */
+  /** Maps the candidates that the offerer receives. If set, the answerer receives none. */
   readonly candidates?: (line: string) => string[];
 }
 
@@ -147,7 +148,7 @@ export function rtpOf(ssrc: number, sequence: number, bytes = 100): Buffer {
 
 let ssrcs = 0;
 
-/** RTP and RTCP of a new source go both ways, and come as they were sent. */
+/** Sends RTP and RTCP with a new SSRC in both directions and waits until they arrive unchanged. */
 export async function exchange([one, other]: readonly [End, End]): Promise<void> {
   for (const [from, to] of [
     [one, other],
@@ -158,6 +159,6 @@ export async function exchange([one, other]: readonly [End, End]): Promise<void>
     rtcp.writeUInt32BE(ssrcs, 4);
     from.send(rtp);
     from.send(rtcp, 'sendRtcp');
-    await until('both packets have come', () => to.rtp.some((each) => each.equals(rtp)) && to.rtcp.some((each) => each.equals(rtcp)));
+    await until('both packets have arrived', () => to.rtp.some((each) => each.equals(rtp)) && to.rtcp.some((each) => each.equals(rtcp)));
   }
 }

@@ -1,5 +1,5 @@
-// A checkpoint is a cache: with it, with it and a tail, from a store, and whenever it has to be refused, the analysis is
-// that of the raw windows.
+// A checkpoint is only a cache. The analysis must equal that of the raw windows whether the checkpoint is used alone,
+// with later windows, from a store, or rejected.
 
 import { appendFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -45,7 +45,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-/** Long enough for the first points to be packed. */
+/** Enough windows for the first timeline points to be packed. */
 const all = Array.from({ length: 80 }, (_, index) => {
   const [node, number] = [index % 2 === 0 ? 'a' : 'b', 1 + (index >> 1)];
   const isBad = index % 7 === 0;
@@ -75,7 +75,7 @@ async function coordinate(first: typeof all, init: Partial<CheckpointKeeperInit>
     for (const { node, window } of some) if (absorb(aggregate, node, window) === 'absorbed') keeper.add(node, window);
     append(some);
   };
-  // One comes before the metric sources are loaded.
+  // The first window arrives before the metric sources are loaded.
   add(first.slice(0, 1));
   await keeper.prepare();
   add(first.slice(1));
@@ -101,7 +101,7 @@ async function expectAsRaw(resumed: number, where = pathOf()): Promise<void> {
   expect(quick.run.watched).toEqual(raw.run.watched);
 }
 
-/** Each node sends its folder to a store, with those of its own windows that `isUploaded` selects. */
+/** Uploads each node's folder to a store, including the node's own windows that `isUploaded` selects. */
 async function upload(isUploaded = (_window: (typeof all)[number]): boolean => true): Promise<void> {
   const artifacts = { store: createDirStore({ path: join(root, 'store') }), everyMs: 1000, random: () => 0.5 };
   for (const self of ['seed', 'a', 'b']) {
@@ -117,7 +117,7 @@ async function upload(isUploaded = (_window: (typeof all)[number]): boolean => t
   }
 }
 
-describe('merged windows give the analysis of the raw windows', () => {
+describe('merged windows yield the same analysis as raw windows', () => {
   const merged = mergeWindows(
     all.map(({ node, window }) => framed(node, window)),
     MERGE_ALL,
@@ -141,7 +141,7 @@ describe('merged windows give the analysis of the raw windows', () => {
     expect(await analysisOf()).toEqual(raw);
   });
 
-  it('from a store, where they are cut off within a group and a lost node uploaded only its later windows', async () => {
+  it('from a store, when they end mid-group and a lost node uploaded only its later windows', async () => {
     const raw = await rawAnalysis();
     writeMerged(merged.slice(0, 11));
     await upload(({ node, window }) => node === 'a' || window.number > 3);
@@ -149,8 +149,8 @@ describe('merged windows give the analysis of the raw windows', () => {
   });
 });
 
-describe('a report is that of the raw windows', () => {
-  it('from the checkpoint at the end, which takes the place of earlier ones', async () => {
+describe('the report matches the raw windows', () => {
+  it('from the final checkpoint, which replaces earlier ones', async () => {
     const { keeper, add } = await coordinate(all.slice(0, 30));
     void keeper.writeIfDue();
     add(all.slice(30));
@@ -159,7 +159,7 @@ describe('a report is that of the raw windows', () => {
     await expectAsRaw(80);
   });
 
-  it('from one written while windows came, and a tail that is late, repeated and cut off; also without facts', async () => {
+  it('from a mid-run checkpoint followed by late, duplicate and truncated windows, with or without facts', async () => {
     const { keeper, add } = await coordinate(all.slice(1, 75));
     const writing = keeper.writeIfDue();
     add([...all.slice(75), ...all.slice(0, 2)]);
@@ -177,27 +177,27 @@ describe('a report is that of the raw windows', () => {
     await expectAsRaw(79, `dir:${join(root, 'store')}`);
   });
 
-  it('from what an earlier report left, until windows follow a doubtful one', async () => {
+  it('from the checkpoint of an earlier report, until more windows follow a suspect one', async () => {
     writeFacts({ nodes: [anna] });
     append(all);
     await read({ windowsMin: 2 });
     await expectAsRaw(40);
     append(all.slice(0, 1));
-    expect((await read()).told).toContain('judged again');
+    expect((await read()).told).toContain('evaluated again');
   });
 });
 
-describe('a checkpoint is refused', () => {
+describe('a checkpoint is rejected', () => {
   const few = all.slice(0, 4);
   const change = (name: string, how: (bytes: Buffer) => Uint8Array) => () => writeFileSync(pathOf(name), how(readFileSync(pathOf(name))));
   it.each([
     ['damaged', change(RUN_FILES.checkpoint, (bytes) => bytes.with(500, bytes[500]! ^ 1))],
     ['damaged', change(RUN_FILES.checkpoint, (bytes) => bytes.subarray(0, 0))],
-    ['another windows.bin', change(RUN_FILES.windows, (bytes) => bytes.subarray(0, -1))],
-    ['another windows.bin', change(RUN_FILES.windows, (bytes) => Buffer.concat([all[9]!.record, bytes]))],
-    ['other claims', () => writeFacts({}, ['0.0 b'])],
-    ['other places', () => writeFacts({ nodes: [anna, { ...bert, labels: {} }] })],
-    ['other places', () => writeFacts({ types: [] })],
+    ['a different windows.bin', change(RUN_FILES.windows, (bytes) => bytes.subarray(0, -1))],
+    ['a different windows.bin', change(RUN_FILES.windows, (bytes) => Buffer.concat([all[9]!.record, bytes]))],
+    ['different claims', () => writeFacts({}, ['0.0 b'])],
+    ['different locations', () => writeFacts({ nodes: [anna, { ...bert, labels: {} }] })],
+    ['different locations', () => writeFacts({ types: [] })],
     ['when the run had none', () => writeFacts({ t0SwarmMs: 9000 })],
   ])('%s (%#)', async (why, spoil) => {
     await finished(few);
@@ -207,18 +207,18 @@ describe('a checkpoint is refused', () => {
     expect(resumed).toBe(0);
   });
 
-  it('of another program', async () => {
+  it('if another program version wrote it', async () => {
     await finished(few, { version: '0.0.1' });
     expect((await read()).told).toContain('another version');
   });
 
-  it('with a stranger in it', async () => {
+  it('if it contains an unknown node', async () => {
     writeFacts({ nodes: [anna] });
     await finished(few);
-    expect((await read()).told).toContain('does not know');
+    expect((await read()).told).toContain('not part of the run');
   });
 
-  it('by a reader that wants more, once', async () => {
+  it('once, if the reader needs additional watcher state', async () => {
     const watcher: Watcher<number[]> = {
       name: 'numbers',
       watch: (state = []) => ({ state, onWindow: (_node, { number }) => state.push(number) }),
@@ -231,7 +231,7 @@ describe('a checkpoint is refused', () => {
 });
 
 describe('a coordinator', () => {
-  it('writes none for a small run, nor over windows of an earlier life', async () => {
+  it('writes no checkpoint for a small run or over windows of an earlier incarnation', async () => {
     await finished(all.slice(0, 4), { windowsPlanned: () => 1 });
     await finished(all.slice(4, 8));
     expect(existsSync(pathOf(RUN_FILES.checkpoint))).toBe(false);
@@ -240,7 +240,7 @@ describe('a coordinator', () => {
   it.each([
     [1, true],
     [1000, false],
-  ])('that stood still for %i ms writes another on the way: %s', async (stallMs, isWritten) => {
+  ])('after a checkpoint that blocked for %i ms, writes another during the run: %s', async (stallMs, isWritten) => {
     const nowMs = vi.fn(() => stallMs).mockReturnValueOnce(0);
     const { keeper, add } = await coordinate(all.slice(0, 20), { clock: { nowMs } });
     await keeper.writeIfDue();
@@ -250,7 +250,7 @@ describe('a coordinator', () => {
     expect(existsSync(pathOf(RUN_FILES.localCheckpoint))).toBe(isWritten);
   });
 
-  it('does not begin one on the way whose timeline would cost it the lease', async () => {
+  it('skips a mid-run checkpoint that would block long enough to lose the lease', async () => {
     const { keeper, aggregate } = await coordinate(all.slice(0, 20));
     const cells = new Map(Array.from({ length: 400 }, (_, index) => [`${index}`, { kind: 'counter', sum: 1 } as const]));
     for (let key = 0; key < 3600; key++) aggregate.timeline.points.set(key, { cells, load: new Map(), isPacked: true });
@@ -258,7 +258,7 @@ describe('a coordinator', () => {
     expect(existsSync(pathOf(RUN_FILES.localCheckpoint))).toBe(false);
   });
 
-  it('goes on when it cannot write', async () => {
+  it('continues when the write fails', async () => {
     mkdirSync(pathOf(RUN_FILES.checkpoint));
     await finished(all.slice(0, 4));
     expect(log.warn).toHaveBeenCalledWith(expect.anything(), 'checkpoint not written');

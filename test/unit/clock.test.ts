@@ -1,15 +1,16 @@
-// Swarm time from round trips: the sample with the shortest one counts, and its half is the bound of the error.
+// Tests swarm time synchronization. The sample with the shortest round trip is used, and half of that round trip bounds
+// the error.
 
 import { describe, expect, it } from 'vitest';
 import { createClock, knowsSwarmTime, lead, observe } from '../../node/core/clock.ts';
 
 describe('the clock', () => {
-  it('knows nothing at first and says so', () => {
+  it('starts unsynchronized', () => {
     expect(createClock()).toMatchObject({ offsetMs: 0, errorMs: Number.POSITIVE_INFINITY });
     expect(knowsSwarmTime(createClock())).toBe(false);
   });
 
-  it('takes the coordinator to have answered half way, and cannot be off by more than half the round trip', () => {
+  it('assumes a symmetric round trip, so the error is at most half of it', () => {
     for (const [there, back] of [
       [5, 5],
       [1, 19],
@@ -23,37 +24,37 @@ describe('the clock', () => {
     }
   });
 
-  it('prefers the smallest bound of error: half the round trip and 0.2 ms for each second of age', () => {
+  it('prefers the smallest error bound: half the round trip plus 0.2 ms per second of age', () => {
     const clock = createClock();
     observe(clock, 1, 0, 2, 501);
     observe(clock, 1, 998, 1002, 1000 + 520);
     expect(clock.offsetMs).toBe(500);
     expect(clock.errorMs).toBeCloseTo(1.2);
-    // Ten seconds on the first sample may be off by 3 ms, and a round trip of 4 ms is better.
+    // After ten seconds the first sample may be off by 3 ms, so a 4 ms round trip is better.
     observe(clock, 1, 9998, 10_002, 10_000 + 520);
     expect(clock).toMatchObject({ offsetMs: 520, errorMs: 2 });
   });
 
-  it('looks back on a bounded number of samples', () => {
+  it('keeps a limited number of samples', () => {
     const clock = createClock();
     for (let turn = 0; turn < 100; turn++) observe(clock, 1, turn * 100, turn * 100 + 50, turn * 100 + 25);
     expect(clock.samples).toHaveLength(32);
   });
 
-  it('ignores answers from before the question', () => {
+  it('ignores a response timestamped before its request', () => {
     const clock = createClock();
     observe(clock, 1, 100, 99, 0);
     expect(clock.samples).toEqual([]);
   });
 
-  it('does not compare one coordinator with another', () => {
+  it('discards the samples of a previous coordinator', () => {
     const clock = createClock();
     observe(clock, 1, 0, 2, 501);
     observe(clock, 2, 100, 150, 100 + 25 + 530);
     expect(clock).toMatchObject({ offsetMs: 530, errorMs: 25 });
   });
 
-  it('goes on as it was when its node leads, and is exact when nobody led before', () => {
+  it('keeps its offset when its node becomes coordinator, and is exact for the first coordinator', () => {
     const clock = createClock();
     observe(clock, 1, 0, 2, 501);
     lead(clock, 2);

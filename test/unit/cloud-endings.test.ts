@@ -1,5 +1,5 @@
-// What the ending of a fleet needs of every vendor that is paid: it says whose machines these are, and waits for those
-// on their way out no longer than it is told. The vendors are those of test/support/clouds.
+// Tests what fleet teardown requires of every paid provider: it identifies the account, and it respects the time limit
+// when waiting for termination. Uses the mock providers in test/support/clouds.
 
 import { expect, it } from 'vitest';
 import type { Cloud, LaunchOrder } from '../../bootstrap/cloud.ts';
@@ -24,7 +24,7 @@ const labs: Readonly<Record<string, () => Promise<Lab>>> = {
   rackspace: async () => ({ ...(await openStackLab('classic')), order: stackOrder('classic') }),
 };
 
-it.each(Object.keys(labs))('%s says who pays, and what it did not wait for', async (name) => {
+it.each(Object.keys(labs))('%s reports the account, and the instances that it did not wait for', async (name) => {
   const { cloud, order, close } = await (labs[name] as () => Promise<Lab>)();
   const { region, runId } = order;
   expect(await cloud.account?.(region)).toEqual({ ok: true, value: expect.stringMatching(/./) });

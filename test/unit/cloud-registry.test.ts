@@ -1,18 +1,17 @@
-// The clouds by name: the real folder for what is there and what is not, and made-up modules for what a file may
-// export.
+// Tests cloud provider lookup by name, using the real folder for discovery and mock modules for export validation.
 
 import { describe, expect, it } from 'vitest';
 import { cloudFiles, cloudFilesOf, loadCloudType } from '../../node/runtime/cloud-registry.ts';
 
 const named = (name: string): { name: string } => ({ name });
 
-describe('the clouds of this build', () => {
-  it('are found by their files', async () => {
+describe('the built-in cloud providers', () => {
+  it('are discovered from their files', async () => {
     expect(Object.keys(await cloudFiles())).toEqual(expect.arrayContaining(['local', 'ssh', 'openstack', 'rackspace']));
     for (const name of Object.keys(await cloudFiles())) expect(await loadCloudType(name)).toMatchObject({ ok: true, value: { name } });
   });
 
-  it('are suggested for a mistyped name, and listed for a strange one', async () => {
+  it('are suggested for a typo and listed for an unknown name', async () => {
     expect(await loadCloudType('locla')).toMatchObject({
       ok: false,
       problems: [{ code: 'QUILT_CLOUD_UNKNOWN', hint: 'did you mean local?' }],
@@ -21,8 +20,8 @@ describe('the clouds of this build', () => {
   });
 });
 
-describe('a file of clouds', () => {
-  it('may hold several profiles', () => {
+describe('a provider module', () => {
+  it('may export several profiles', () => {
     const module = { cloudTypes: [named('openstack'), named('rackspace')] };
     expect(cloudFilesOf([{ file: 'openstack/index.ts', module }])).toEqual({
       openstack: 'openstack/index.ts',
@@ -30,12 +29,12 @@ describe('a file of clouds', () => {
     });
   });
 
-  it('must have the cloud of its own name', () => {
-    expect(() => cloudFilesOf([{ file: 'gce.ts', module: {} }])).toThrow(/no cloudType of the name 'gce'/);
+  it('must export a provider named after the file', () => {
+    expect(() => cloudFilesOf([{ file: 'gce.ts', module: {} }])).toThrow(/no cloudType named 'gce'/);
     expect(() => cloudFilesOf([{ file: 'gce.ts', module: { cloudType: named('aws') } }])).toThrow(/'gce'/);
   });
 
-  it('may not have a name that another has', () => {
+  it("must not reuse another module's provider name", () => {
     const modules = [
       { file: 'a.ts', module: { cloudTypes: [named('a'), named('b')] } },
       { file: 'b.ts', module: { cloudType: named('b') } },

@@ -1,4 +1,4 @@
-// Numbers, levels and yes or no as people type them, where a scenario wants one.
+// Tests coercion of human-written numbers and load levels in scenarios.
 
 import { describe, expect, it } from 'vitest';
 import { numberIn } from '../../scenarios/coerce.ts';
@@ -37,21 +37,21 @@ describe('a load', () => {
     expect(people.groups[0]?.load.segments[0]?.toLevel).toBe(level);
   });
 
-  it('complains of what has more than one meaning', () => {
+  it('rejects an ambiguous number', () => {
     expect(problemLines(scenario("{ endpoints: '1,000', shape: [{ step: 100%, for: 3s }] }"))).toEqual([
       "scenario.yaml:3:47  groups.g.load.endpoints  must be a number, not '1,000'",
     ]);
   });
 });
 
-it('says which numbers are no numbers to a person', () => {
+it('warns about YAML numbers that the author probably did not intend', () => {
   const json = '{ pin: 0471, phone: +49171, release: 1.10, price: 1.5, hour: 10 }';
   const source = readSource(`load: { endpoints: 1.000, rate: 0.50 }\njson: ${json}\n`, 'scenario.yaml');
   expect(source.ok && source.value.notes.map(({ message, hint }) => `${message}: ${hint}`)).toEqual([
     '1.000 is the number 1: write 1000 for thousands',
-    "0471 is the number 471: in quotes it stays '0471'",
-    "+49171 is the number 49171: in quotes it stays '+49171'",
-    "1.10 is the number 1.1: in quotes it stays '1.10'",
+    "0471 is the number 471: quote it to keep '0471'",
+    "+49171 is the number 49171: quote it to keep '+49171'",
+    "1.10 is the number 1.1: quote it to keep '1.10'",
   ]);
   expect(problemLines('name: x\nvariables: { n: 3 }\ngroups: {}', { n: '1.000' })).toContain("-e n  must be a number, not '1.000'");
 });

@@ -1,4 +1,4 @@
-// The committee of voters: who is chosen, how lost voters are replaced, and what the loss of a coordinator means.
+// Tests the committee: voter selection, replacement of lost voters, and the effects of losing the coordinator.
 
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING, type NodeConfig, timingFor } from '../../node/core/config.ts';
@@ -11,7 +11,7 @@ import { configOf, createStory, manifestOf, STORY_PLAN, type Story, signedForTes
 
 const LONG_PLAN = { ...STORY_PLAN, durationMs: 90_000 };
 
-/** Starts every node with its own settings; `seed` is the founder. */
+/** Starts each node with its own configuration. `seed` is the founder. */
 function swarmOf(nodes: Record<NodeId, Partial<NodeConfig>>, shared: Partial<NodeConfig> = {}, manifest: Partial<Manifest> = {}): Story {
   const story = createStory(0, LONG_PLAN);
   const roleOf = (node: NodeId) => nodes[node]?.role ?? configOf(node, 0).role;
@@ -75,7 +75,7 @@ describe('the committee', () => {
     expect(votersAfter(story).sort()).toEqual(['n2', 'n5', 'n6', 'n7', 'seed']);
   });
 
-  it('takes over from an observer before the roster, which then may be away until after the end', () => {
+  it('takes over from an observer before the roster is fixed, so the observer may be away past the end of the run', () => {
     const witness = { role: 'witness' } as const;
     const story = swarmOf({ ...plain(4), seed: { voter: false }, w0: witness, w1: witness, w2: witness });
     expect(votersAfter(story, 5000)).toEqual(['w0', 'w1', 'w2']);
@@ -87,7 +87,7 @@ describe('the committee', () => {
     expect(linesWith(story, 'exits pass')).toHaveLength(8);
   });
 
-  it('keeps the seat of a seed that has joined but does not answer yet', () => {
+  it('keeps the seat of a seed that has joined but is not responding yet', () => {
     const witness = { role: 'witness' } as const;
     const story = swarmOf({ ...plain(1), seed: { voter: false }, w1: witness, w2: witness }, { expectWitnesses: 4 });
     story.join('w0', { ...witness, expectNodes: 1, expectWitnesses: 4, addresses: ['/ip4/w0'] });
@@ -96,7 +96,7 @@ describe('the committee', () => {
     expect(votersAfter(story, 15_000).sort()).toEqual(['w0', 'w1', 'w2']);
   });
 
-  it('dates the silence and the end of the load from the loss of the majority', () => {
+  it('measures coordinator silence and the end of the load from the loss of quorum', () => {
     const story = swarmOf(plain(2), {}, { onCoordinatorLoss: 'reelect' });
     story.until(30_000);
     for (const voter of ['n0', 'n1']) story.kill(voter);
@@ -127,7 +127,7 @@ describe('the committee', () => {
     expect(votersAfter(story, 9000)).toEqual(before);
   });
 
-  it('survives a majority that is told to leave at once', () => {
+  it('survives when a majority is asked to leave concurrently', () => {
     const story = swarmOf({ ...plain(4), w0: { role: 'witness' }, w1: { role: 'witness' } });
     expect(votersAfter(story)).toEqual(['seed', 'w0', 'w1']);
     for (const node of ['seed', 'w0']) story.give(node, { type: 'signal', mode: 'leave' });
@@ -135,7 +135,7 @@ describe('the committee', () => {
     expect(linesWith(story, 'exits pass')).toHaveLength(5);
   });
 
-  it('of one goes on when that voter restarts', () => {
+  it('with a single voter continues when that voter restarts', () => {
     const story = swarmOf(plain(1));
     story.until(3000);
     const { config, log } = story.nodes.get('seed')!;
@@ -149,7 +149,7 @@ describe('the committee', () => {
     expect(linesWith(story, ' stops ')).toEqual([]);
   });
 
-  it('that loses its majority ends the run on every node within the grace period', () => {
+  it('ends the run on every node within the grace period when it loses quorum', () => {
     const story = swarmOf(plain(8), {}, { onCoordinatorLoss: 'reelect' });
     for (const voter of votersAfter(story).slice(2)) story.kill(voter);
     story.until(2000 + 2 * DEFAULT_TIMING.leaseMs + DEFAULT_TIMING.graceMs);
@@ -157,13 +157,13 @@ describe('the committee', () => {
   });
 });
 
-describe('a coordinator that is unreachable', () => {
+describe('an unreachable coordinator', () => {
   it.each([
     ['the only voter', 1, 10_000],
     ['one of three voters', 3, 10_000],
     ['one of five voters', 6, 10_000],
     ['one of three voters', 3, 30_000],
-  ])('as %s of %i nodes, for a timeout of %i ms, costs neither the run nor any load', (_, nodes, coordinatorTimeoutMs) => {
+  ])('as %s with %i nodes and a timeout of %i ms, interrupts neither the run nor the load', (_, nodes, coordinatorTimeoutMs) => {
     for (const fromMs of [3000, 3350, 3700]) {
       const story = swarmOf(plain(nodes), { timing: timingFor({ expectNodes: nodes, coordinatorTimeoutMs }) });
       cutOff(story, 'seed', fromMs, fromMs + coordinatorTimeoutMs);
@@ -190,7 +190,7 @@ describe('a coordinator that is unreachable', () => {
     expect(chainOf(story, 'n0')).toMatchObject({ phase: 'sealed', endReason });
   });
 
-  it('as the only voter, for longer than the timeout, ends the run when it wakes', () => {
+  it('as the only voter, for longer than the timeout, ends the run when it resumes', () => {
     const story = swarmOf(plain(1));
     story.until(3000);
     story.alive.delete('seed');
@@ -200,7 +200,7 @@ describe('a coordinator that is unreachable', () => {
     expect(chainOf(story, 'n0').endReason).toBe('coordinator-lost');
   });
 
-  it('for good ends the run at a time that further elections do not move', () => {
+  it('that never returns ends the run at the same time regardless of further elections', () => {
     const endMs = (hasSecondElection: boolean): number => {
       const story = swarmOf(plain(4));
       story.until(3000);
@@ -210,12 +210,12 @@ describe('a coordinator that is unreachable', () => {
       expect(chainOf(story, 'n1')).toMatchObject({ endReason: 'coordinator-lost', term: hasSecondElection ? 3 : 2 });
       return timeOf(linesWith(story, 'phase:draining')[0]);
     };
-    // A node looks at its deadlines every 250 ms.
+    // A node checks its deadlines every 250 ms.
     expect(Math.abs(endMs(true) - endMs(false))).toBeLessThanOrEqual(250);
   });
 });
 
-describe('a run with a minimum of nodes', () => {
+describe('a run with a minimum node count', () => {
   const partial = (minNodes: number, own: Partial<NodeConfig> = {}): Story => swarmOf(plain(3), { expectNodes: 5, minNodes, ...own });
 
   it('starts once joins have paused, and admits a late node', () => {
@@ -239,7 +239,7 @@ describe('a run with a minimum of nodes', () => {
   });
 });
 
-it('the shards of a node whose process has exited move without waiting for its lease', () => {
+it('the shards of an exited node are reassigned without waiting for its lease to expire', () => {
   const story = swarmOf(plain(3));
   story.until(3000);
   story.kill('n2');

@@ -1,5 +1,5 @@
-// What a run does around its node: the result does not wait for machines that are being ended, a wait in vain is given up
-// with its reason, and a SIGTERM has seconds.
+// Tests run orchestration around the node: the result is printed without waiting for instance termination, a hopeless
+// wait is aborted with its reason, and SIGTERM limits the drain time.
 
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Seed } from '../../node/commands/parts/compose-seed.ts';
@@ -28,7 +28,7 @@ afterEach(() => {
   for (const name of NAMES) for (const listener of added(name)) process.removeListener(name, listener);
 });
 const added = (name: (typeof NAMES)[number]) => process.listeners(name).filter((each) => !before.get(name)?.includes(each));
-/** As the system would, to the listeners of the run alone. */
+/** Delivers a signal only to the listeners that the run installed. */
 const signal = (name: (typeof NAMES)[number]): void => {
   for (const listener of added(name)) listener(name);
 };
@@ -59,7 +59,7 @@ function bench(made: Partial<MadeNodes>) {
   return { run, exited, ended, interrupts };
 }
 
-it('tells the result while machines are still being ended', async () => {
+it('prints the result while instances are still terminating', async () => {
   const { run, exited, ended, interrupts } = bench({});
   await vi.advanceTimersByTimeAsync(0);
   exited.resolve({ exit: 'pass', message: 'completed' });
@@ -71,7 +71,7 @@ it('tells the result while machines are still being ended', async () => {
   expect(await run).toBe('pass');
 });
 
-it('gives up a wait in vain with its own reason', async () => {
+it('aborts a hopeless wait with the given reason', async () => {
   const { run, ended } = bench({ watch: (_say, giveUp) => giveUp({ exit: 'capacityNeverReached', message: 'a machine ended' }) });
   ended.resolve();
   expect(await run).toBe('capacityNeverReached');
@@ -81,7 +81,7 @@ it('gives up a wait in vain with its own reason', async () => {
 it.each([
   ['SIGTERM', 4_000, ['1', '2']],
   ['SIGINT', 60_000, ['1']],
-] as const)('after %s drains for as long as there is', async (name, waitedMs, heard) => {
+] as const)('after %s drains for as long as the signal allows', async (name, waitedMs, heard) => {
   const { run, exited, ended, interrupts } = bench({ drainMsOfTerm: 4_000 });
   await vi.advanceTimersByTimeAsync(0);
   signal(name);

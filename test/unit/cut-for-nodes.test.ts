@@ -1,4 +1,5 @@
-// Large swarms: the plan is cut so that every node gets load, the load itself stays the same, and the assignment is balanced.
+// Tests plan resharding for large swarms: every node gets load, the total load is unchanged, and the assignment is
+// balanced.
 
 import { describe, expect, it } from 'vitest';
 import { type Assignment, assign, place } from '../../node/core/assign.ts';
@@ -31,13 +32,13 @@ function endpointRange(plan: Plan, { owners, unplaceable }: Assignment, nodes: r
   return [Math.min(...counts), Math.max(...counts)];
 }
 
-describe('cutting a plan for a number of nodes', () => {
+describe('resharding a plan for a number of nodes', () => {
   const { scenario, plan: uncut } = plannedOf([[1000, { meetings: 'fill', perMeeting: 8 }], [300]], {
     meetings: { count: 125, provision: null, teardown: null },
   });
   const { plan } = cutForNodes({ scenario, plan: uncut }, 100);
 
-  it('keeps every endpoint with its times and meeting, and the hash', () => {
+  it('preserves the hash and every endpoint with its times and meeting', () => {
     const livesOf = ({ shards }: Plan) =>
       shards
         .flatMap((shard) => [...expandShard(scenario, shard)])
@@ -47,7 +48,7 @@ describe('cutting a plan for a number of nodes', () => {
     expect({ ...plan, shards: [] }).toEqual({ ...uncut, shards: [] });
   });
 
-  it('is repeated by a node from the shard counts alone', () => {
+  it('is reproducible from the shard counts alone', () => {
     expect(withStripes(scenario, makePlan(scenario), stripeCounts(plan))).toEqual(plan);
     expect(isValidCut(uncut, stripeCounts(plan))).toBe(true);
     expect([[400], [400, 0], [SHARDS_MAX, 1]].map((counts) => isValidCut(uncut, counts))).toEqual([false, false, false]);
@@ -85,7 +86,7 @@ describe('20,000 endpoints on 700 expected nodes', () => {
     expect(endpointRange(plan, place({ plan, previous, nodes: rest, movable, onlyTo: null }), rest)).toEqual([29, 36]);
   });
 
-  it('gives small nodes load beside large ones', () => {
+  it('assigns load to small nodes alongside large ones', () => {
     const [small, large] = [nodesOf(350, 2000), nodesOf(350, 64_000)];
     const assignment = assign(plan, [...small, ...large]);
     expect(endpointRange(plan, assignment, small)).toEqual([7, 8]);
@@ -93,14 +94,14 @@ describe('20,000 endpoints on 700 expected nodes', () => {
   });
 });
 
-it('gives every node load when a cheap group is bound to the region that has most nodes', () => {
+it('gives every node load when a cheap group is constrained to the region with the most nodes', () => {
   const inRegion = (region: string, costMillicores: number) => ({ constraints: { region }, costMillicores });
   const { plan } = cutForNodes(plannedOf([[5000, inRegion('eu', 0.1)], [20_000, inRegion('us', 10)], [10_000]]), 1000);
   const [eu, us] = [nodesOf(900), nodesOf(100, 4000, 'us')];
   const assignment = assign(plan, [...eu, ...us]);
   expect(plan.shards).toHaveLength(SHARDS_MAX);
   expect(endpointRange(plan, assignment, eu)[0]).toBeGreaterThan(0);
-  // The group without constraints stays away from the nodes that the bound group fills.
+  // The unconstrained group avoids the nodes that the constrained group fills.
   const [least, most] = endpointRange(plan, assignment, us);
   expect(least).toBeGreaterThan(190);
   expect(most).toBeLessThan(210);

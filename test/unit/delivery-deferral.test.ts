@@ -1,4 +1,5 @@
-// While a large swarm without dedicated voters starts, its nodes keep their windows, because the seed has no time for them.
+// Tests deferred window delivery. While a large swarm without dedicated voters starts, nodes hold back their windows to
+// keep load off the seed.
 
 import { expect, it } from 'vitest';
 import { EMPTY_VIEW } from '../../node/delivery/messages.ts';
@@ -6,7 +7,7 @@ import { createSender, type SenderState, stepSender } from '../../node/delivery/
 
 const VIEW = { ...EMPTY_VIEW, coordinator: 'seed', aggregators: ['voter'], isMerging: true };
 
-/** A sender that has closed a window in each of 20 seconds. */
+/** Returns a deferring sender that has closed one window per second for 20 seconds. */
 function deferringSender(): SenderState {
   const sender = createSender(0, 0);
   stepSender(sender, { type: 'view', view: { ...VIEW, isDeferring: true } }, 0);

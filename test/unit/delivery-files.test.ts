@@ -1,4 +1,4 @@
-// The delivery codec refuses what is not exactly a message, and the batch log survives a restart and a torn tail.
+// Tests that the delivery codec rejects malformed messages, and that the batch log survives a restart and a torn write.
 
 import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -21,7 +21,7 @@ const messages: DeliveryMessage[] = [
 ];
 
 describe('the delivery codec', () => {
-  it.each(messages)('reads $type back, and never throws on damaged copies', (message) => {
+  it.each(messages)('round-trips $type and never throws on corrupted input', (message) => {
     const bytes = encodeDelivery(message);
     expect(decodeDelivery(new Uint8Array(bytes))).toEqual(message);
     expect(decodeDelivery(bytes.subarray(0, -1))).toBeNull();
@@ -44,7 +44,7 @@ describe('the delivery codec', () => {
       { type: 'batches', batches: [{ ...batch('v/1', 1), groups: [batch('v/1', 1).groups.flatMap((group) => [...group, ...group])] }] },
     ],
     ['an empty batch', { type: 'batches', batches: [{ origin: 'v/1', seq: 1, groups: [], signature }] }],
-  ])('refuses %s', (_name, message) => {
+  ])('rejects %s', (_name, message) => {
     expect(decodeDelivery(encodeDelivery(message))).toBeNull();
   });
 });
@@ -74,7 +74,7 @@ describe('the batch log', () => {
   it.each<[string, (path: string) => void]>([
     ['a torn tail', (path) => truncateSync(path, statSync(path).size - 5)],
     ['a flipped byte', (path) => writeFileSync(path, readFileSync(path).with(-3, 0xff))],
-  ])('cuts off %s and continues behind the last whole batch', async (name, damage) => {
+  ])('truncates %s and continues after the last complete batch', async (name, damage) => {
     const path = join(folder, name);
     await append(path, written);
     damage(path);

@@ -1,4 +1,4 @@
-// The proofs of windows and the signatures of batches (P7), with real Ed25519 keys.
+// Tests window proofs and batch signatures (P7) with real Ed25519 keys.
 
 import { describe, expect, it } from 'vitest';
 import { identityFromSeed } from '../../node/adapters/identity.ts';
@@ -20,14 +20,14 @@ function startAuthor(): (number: number, aggregator: string | null) => NodeWindo
 
 const changed = (window: NodeWindow, change: Partial<ProvenFrame>): NodeWindow => ({ ...window, frame: { ...window.frame, ...change } });
 
-it('finds the public key in the name of a node', () => {
+it('extracts the public key from a node ID', () => {
   for (const { nodeId, publicKey } of Array.from({ length: 20 }, (_, fill) => identityOf(fill)))
     expect([...publicKeyOfNode(nodeId)]).toEqual([...publicKey]);
   for (const name of ['', 'seed', `1${'z'.repeat(51)}`, `1${author.nodeId}`]) expect(publicKeyOfNode(name)).toHaveLength(0);
 });
 
-it('gives a key only one name, so that a voter cannot repeat a window under another', () => {
-  // The number of the author's name, with one more hexadecimal digit.
+it('accepts only one node ID per key, so a voter cannot duplicate a window under an alias', () => {
+  // The numeric value of the author's ID with one extra hexadecimal digit.
   const alias = '1LKeBuq61FLwpzGrcoYzW23Lrs2vN7zjNDexLZGsgjjkY62Y59S7';
   expect(proofsOf().checkWindow({ ...startAuthor()(1, null), node: alias }, voter.nodeId)).toBeNull();
 });
@@ -46,7 +46,7 @@ describe.each([
     expect(proofsOf('another').checkWindow(window, voter.nodeId)).toBeNull();
   });
 
-  it('is invalid with a damaged proof, also after the intact one was seen', () => {
+  it('is invalid with a corrupted proof, even after the intact proof was verified', () => {
     const proofs = proofsOf();
     const proof = new Uint8Array(window.frame.proof);
     proofs.checkWindow(window, voter.nodeId);
@@ -70,7 +70,7 @@ it('lets only the chosen aggregator store an entrusted window, and no later one'
   expect(proofs.checkWindow(changed(window, { number: 2, proof: atNextPosition }), voter.nodeId)).toBeNull();
 });
 
-it('starts a new chain after a window that the aggregator was not given', () => {
+it('starts a new hash chain after a window that the aggregator did not receive', () => {
   const close = startAuthor();
   const positions = [1, 2, 4, 5].map((number) => close(number, voter.nodeId).frame.proof[64]);
   expect(positions).toEqual([0, 1, 0, 1]);

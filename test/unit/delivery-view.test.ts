@@ -1,4 +1,4 @@
-// Which voter a node sends its windows to, and what the coordinator lists as missing.
+// Tests which voter a node sends its windows to, and which windows the coordinator lists as missing.
 
 import { describe, expect, it } from 'vitest';
 import type { NodeId } from '../../node/core/messages.ts';
@@ -10,7 +10,7 @@ import { createOne } from '../support/one-node.ts';
 const VOTERS = ['v0', 'v1', 'v2', 'v3', 'v4'];
 const NODES = Array.from({ length: 600 }, (_, index) => `n${index}`);
 
-/** The state of each node of a swarm in which v0 coordinates and voter i is in region i. */
+/** Builds the per-node state of a swarm in which v0 is the coordinator and voter i is in region i. */
 function swarm(regionOf: (index: number) => number, down: readonly NodeId[] = []): (self: NodeId) => NodeState {
   const member = (node: NodeId, role: string, region: number) =>
     [node, { node, role, capabilities: { labels: { region: `r${region}` } } }] as const;
@@ -37,13 +37,13 @@ describe('in a large swarm', () => {
   it.each([
     ['one region', () => 1],
     ['six regions', (index: number) => index % 6],
-  ])('the coordinator takes no share, and no other voter much more than its own, with nodes in %s', (_name, regionOf) => {
+  ])('the other voters share the nodes about evenly and the coordinator gets none, with nodes in %s', (_name, regionOf) => {
     const shares = sharesOf(swarm(regionOf));
     expect([...shares.keys()].sort()).toEqual(VOTERS.slice(1));
     expect(Math.max(...[...shares.values()].map(({ length }) => length))).toBeLessThan((1.5 * NODES.length) / 4);
   });
 
-  it('a voter that is down gets no windows, and the observer copies no batches', () => {
+  it('a voter that is down gets no windows, and the observer replicates no batches', () => {
     const view = deliveryViewOf(swarm(() => 1, ['v1'])('n0'), true);
     expect(view.aggregators.toSorted()).toEqual(['v2', 'v3', 'v4']);
     expect(view.replicas).toEqual(VOTERS);
@@ -55,7 +55,7 @@ it('in a small swarm every node sends to the coordinator, and witnesses keep a c
   expect(deliveryViewOf(swarm(() => 1)('n0'), false)).toMatchObject({ aggregators: ['v0'], replicas: [...VOTERS, 'observer'] });
 });
 
-it('the missing windows of a node are its holes, and an open end unless it is done', () => {
+it("a node's missing windows are its gaps, plus an open-ended range until it has finished", () => {
   const one = createOne('a');
   const intervals = [
     { first: 1, last: 3 },

@@ -1,4 +1,4 @@
-// A worker grows its table of file descriptors before T0, and keeps none of the descriptors open.
+// Tests that a worker grows its file descriptor table before T0 without leaving descriptors open.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
@@ -7,7 +7,7 @@ import { growDescriptorTable } from '../../node/worker/descriptor-table.ts';
 
 const tableSize = (): number => Number(/^FDSize:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1]);
 
-it.runIf(process.platform === 'linux')('has room for the connections afterwards, as far as the limit allows', () => {
+it.runIf(process.platform === 'linux')('grows the table to the requested size, up to the open file limit', () => {
   const openBefore = readdirSync('/proc/self/fd').length;
   growDescriptorTable(3000);
   expect(tableSize()).toBeGreaterThanOrEqual(Math.min(3000, openFilesMax()));

@@ -1,4 +1,4 @@
-// Which way a metric is better, and that a summary shows the bad end of each.
+// Tests whether higher or lower is better for each metric, and that the summary shows the worse tail.
 
 import { expect, it } from 'vitest';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';
@@ -17,11 +17,11 @@ it.each([
   ['webrtc_join', 'trend', 'ms', 'less'],
   ['http_reqs', 'counter', 'count', null],
   ['my_share', 'rate', 'percent', null],
-] as const)('of %s (%s, %s) %s is better', (metric, kind, unit, better) => {
+] as const)('for %s (%s, %s), %s is better', (metric, kind, unit, better) => {
   expect(betterOf(metric, { kind, unit })).toBe(better);
 });
 
-it('a summary has the low end of qualities, and sound and video apart', () => {
+it('the summary shows low percentiles of quality metrics, and separates audio from video', () => {
   const statistics = createStatistics();
   const recorder = statistics.tagged({ group: 'people' });
   for (let index = 0; index < 100; index++) recorder.trend('webrtc_frame_rate').record(index < 7 ? 4 : 30);

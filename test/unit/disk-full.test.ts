@@ -1,4 +1,4 @@
-// The edges of disk-full, with so much left free that no room is taken. Disks are really filled in test/long.
+// Tests edge cases of the disk-full fault without using any disk space. Tests in test/long fill real disks.
 
 import { mkdirSync, mkdtempSync, readdirSync, realpathSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,13 +16,13 @@ describe.skipIf(process.platform !== 'linux')('disk-full, on Linux', () => {
   const path = realpathSync(mkdtempSync(join(tmpdir(), 'quilt-fill-')));
   afterAll(() => rmSync(path, { recursive: true }));
 
-  it('is refused where it would take nothing', async () => {
+  it('is rejected if there is nothing to fill', async () => {
     const context = { file: scoutFileOf({ allow: { paths: [path] } }), tag: 'quilt_1' } as HostContext;
     const changes = await faultType.changes({ path, leave: ALL_BYTES }, context);
-    expect(changes).toMatchObject({ problems: [{ message: expect.stringContaining('nothing would be taken') }] });
+    expect(changes).toMatchObject({ problems: [{ message: expect.stringContaining('nothing to fill') }] });
   });
 
-  it('finds its file in a folder that was rotated', async () => {
+  it('finds its fill file after the folder was rotated', async () => {
     const machine = {} as Machine;
     const [today, old] = [join(path, 'today'), join(path, 'old')];
     const file = join(today, 'quilt_1.fill');

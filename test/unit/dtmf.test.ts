@@ -1,5 +1,5 @@
-// Telephone-events: the packets of RFC 4733 for a digit, and one digit told for each event whatever the network does to
-// its packets.
+// Tests RFC 4733 telephone events: the packets generated for a digit, and detection of exactly one digit per event
+// under loss, duplication and reordering.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -18,7 +18,7 @@ function heard(packets: readonly DtmfPacket[], { clockRateHz = 8000, firstTimest
 }
 
 describe('sending', () => {
-  it('is a marked start, growing durations, and the end three times, all with one timestamp', () => {
+  it('produces a marked start, increasing durations and three end packets, all with one timestamp', () => {
     const lines = dtmfPackets('#', timing).map(
       ({ offsetMs, timestampOffset, marker, payload }) => `${offsetMs} +${timestampOffset} ${marker ? 'M' : '-'} ${hex(payload)}`,
     );
@@ -33,19 +33,19 @@ describe('sending', () => {
     ]);
   });
 
-  it('keeps digits apart: the second begins after duration and gap', () => {
+  it('starts the second digit after the duration and the gap', () => {
     const second = dtmfPackets('1d', timing).filter(({ payload }) => payload[0] === 15);
     expect(second[0]).toMatchObject({ offsetMs: 160, timestampOffset: 1280, marker: true });
     expect(dtmfPackets('', timing)).toEqual([]);
   });
 
-  it('drops repeated ends that would come after the next digit began', () => {
+  it('drops end retransmissions that would overlap the next digit', () => {
     const packets = dtmfPackets('12', { ...timing, gapMs: 10 });
     expect(packets.filter(({ payload }) => payload[0] === 1 && (payload[1] as number) >= 0x80)).toHaveLength(2);
     expect(packets.map(({ offsetMs }) => offsetMs)).toEqual(packets.map(({ offsetMs }) => offsetMs).toSorted((a, b) => a - b));
   });
 
-  it('goes on in segments beyond 65,535 ticks, with one start and one end', () => {
+  it('splits events longer than 65,535 ticks into segments with one start and one end', () => {
     const packets = dtmfPackets('5', { ...timing, clockRateHz: 48_000, durationMs: 3000 });
     expect(new Set(packets.map(({ timestampOffset }) => timestampOffset))).toEqual(new Set([0, 0xffff, 2 * 0xffff]));
     expect(packets.filter(({ marker }) => marker)).toHaveLength(1);
@@ -59,18 +59,18 @@ describe('sending', () => {
     ['12 3', false],
     ['1,2', false],
     ['E', false],
-  ])('says of %o whether a telephone has it', (text, expected) => {
+  ])('validates the digit string %o', (text, expected) => {
     expect(isDtmfDigits(text)).toBe(expected);
     if (!expected) expect(() => dtmfPackets(text, timing)).toThrow('digits');
   });
 });
 
 describe('hearing', () => {
-  it('tells digits as they were sent, equal ones in a row too, over the wrap of the timestamp', () => {
+  it('detects digits as sent, including repeated digits and across timestamp wraparound', () => {
     expect(heard(dtmfPackets('1199*#AD', timing))).toEqual([...'1199*#AD'].map((digit) => [digit, 100]));
   });
 
-  it('tells each digit of which any packet came, once and in order, under loss, repetition and disorder', () => {
+  it('detects each received digit once and in order under loss, duplication and reordering', () => {
     fc.assert(
       fc.property(fc.nat(), fc.stringMatching(/^[0-9*#A-D]{1,12}$/), (seed, digits) => {
         const rng = createRng(seed);
@@ -78,7 +78,7 @@ describe('hearing', () => {
           .flatMap((packet) => Array.from({ length: rng.below(3) }, () => ({ packet, at: packet.offsetMs + rng.below(50) })))
           .sort((a, b) => a.at - b.at)
           .map(({ packet }) => packet);
-        // What comes only when its successor has begun is too late to be told in order.
+        // A digit that first arrives after its successor has started is too late to be reported in order.
         const begun = new Set<number>();
         for (const { timestampOffset } of arrived) if (timestampOffset >= Math.max(0, ...begun)) begun.add(timestampOffset);
         const expected = [...digits].filter((_, index) => begun.has(index * 1280));
@@ -88,13 +88,13 @@ describe('hearing', () => {
     );
   });
 
-  it('hears on when the sender counts timestamps anew', () => {
+  it('keeps detecting after the sender resets its timestamps', () => {
     const first = dtmfPackets('1', timing);
     const second = dtmfPackets('2', timing).map((packet) => ({ ...packet, timestampOffset: -1_000_000 }));
     expect(heard([...first, ...second]).map(([digit]) => digit)).toEqual(['1', '2']);
   });
 
-  it('refuses what is no digit', () => {
+  it('rejects payloads that are not digits', () => {
     expect([[], [1], [1, 0, 0], [16, 0, 0, 0], [255, 255, 255, 255]].map((bytes) => parseDtmf(Uint8Array.from(bytes)))).toEqual([
       null,
       null,

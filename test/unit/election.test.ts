@@ -1,5 +1,5 @@
-// Elections: when a node votes, when it refuses, and what it writes before it says anything. Times are the node's own
-// clock.
+// Tests elections: when a node grants or denies a vote, and what it persists before responding. Times are on the node's
+// own clock.
 
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
@@ -43,7 +43,7 @@ function untilCampaign(one: OneNode): number {
 }
 
 describe('a voter', () => {
-  it('votes at most once a term, durably before it answers, and sends the vote itself along', () => {
+  it('votes at most once per term, persists the vote before responding, and sends the vote entry', () => {
     const { one } = voterB();
     const effects = one.hear('a', campaign());
     expect(written(effects, 'vote').map(({ body }) => body)).toEqual([{ term: 2, candidate: 'a' }]);
@@ -55,7 +55,7 @@ describe('a voter', () => {
     expect(voteResponse(one, 'c', { term: 3 })).toMatchObject({ granted: true });
   });
 
-  it('writes nothing and promises nothing when it is only asked whether it would', () => {
+  it('persists and promises nothing for a pre-vote', () => {
     const { one } = voterB();
     const effects = one.hear('a', campaign({ pre: true }));
     expect(effects.persist).toEqual([]);
@@ -64,7 +64,7 @@ describe('a voter', () => {
     expect(voteResponse(one, 'd')).toMatchObject({ granted: true });
   });
 
-  it('keeps its vote for one lease after it gave it, and for one lease after a heartbeat', () => {
+  it('denies other votes for one lease after voting and for one lease after a heartbeat', () => {
     const { one } = voterB();
     voteResponse(one, 'a');
     one.at(leaseMs - 1);
@@ -80,7 +80,7 @@ describe('a voter', () => {
     expect(voteResponse(second, 'c', { term: 2, chainTerm: 1, chainLength: 2 })).toMatchObject({ granted: true });
   });
 
-  it('is not kept from voting by a heartbeat of anybody but the coordinator', () => {
+  it('ignores heartbeats that are not from the coordinator', () => {
     const { one } = voterB();
     one.at(1000);
     heartbeat(one, 'c', 1);
@@ -97,7 +97,7 @@ describe('a voter', () => {
     ['the same chain', { chainTerm: 1, chainLength: 2 }, true],
     ['a longer chain', { chainTerm: 1, chainLength: 3 }, true],
     ['a shorter chain of a later term', { chainTerm: 2, chainLength: 2 }, true],
-  ])('who knows two decisions of term 1 judges a candidate that knows %s', (_, chain, granted) => {
+  ])('with two decisions of term 1 evaluates a candidate with %s', (_, chain, granted) => {
     const { one } = voterB();
     expect(voteResponse(one, 'c', { term: 3, ...chain })).toMatchObject({ granted });
   });
@@ -108,18 +108,18 @@ describe('a voter', () => {
     [1001, true],
     [1002, false],
     [999_999, false],
-  ])('that knows of term 1 is asked for term %i: %s', (term, granted) => {
+  ])('in term 1 grants a vote for term %i: %s', (term, granted) => {
     const { one } = voterB();
     expect(voteResponse(one, 'c', { term, chainTerm: 1, chainLength: 2 })).toMatchObject({ granted });
   });
 
-  it('refuses a candidate that is not in the committee', () => {
+  it('rejects a candidate that is not in the committee', () => {
     const { scribe, one } = voterB();
     one.learn([scribe.hello('stranger')]);
     expect(voteResponse(one, 'stranger', { term: 2, chainTerm: 1, chainLength: 2 })).toMatchObject({ granted: false });
   });
 
-  it('that was restarted keeps still for a lease, because it may have promised, and knows what it voted', () => {
+  it('after a restart, abstains for one lease in case it made a promise, and remembers its vote', () => {
     const before = voterB().one;
     const effects = before.hear('a', campaign({ term: 4 }));
     const entries = [...before.state.log.authors.values()].flat();
@@ -149,7 +149,7 @@ describe('a voter in a changing committee', () => {
     expect(voteResponse(one, 'c', { chainLength: 3 })).toMatchObject({ granted: true });
   });
 
-  it('does not accept a change of a term before its last vote', () => {
+  it('does not accept a change from a term before its last vote', () => {
     const voter = voterB();
     voteResponse(voter.one, 'c');
     expect(written(voter.one.learn([joint(voter)]), 'accept')).toEqual([]);
@@ -159,7 +159,7 @@ describe('a voter in a changing committee', () => {
 describe('a candidate', () => {
   const yes = { type: 'vote-response', term: 2, pre: true, granted: true, termMax: 1 } as const;
 
-  it.each(VOTERS.slice(1).map((self, rank) => [self, rank] as const))('campaigns in the order of the committee: %s', (self, rank) => {
+  it.each(VOTERS.slice(1).map((self, rank) => [self, rank] as const))('campaigns in committee order: %s', (self, rank) => {
     const scribe = createScribe();
     scribe.found(
       'a',
@@ -173,13 +173,13 @@ describe('a candidate', () => {
     expect(untilCampaign(one)).toBe(leaseMs + rank * electionStepMs);
   });
 
-  it('that is still copying the history lets all other voters go first', () => {
+  it('that is still replicating the history lets all other voters campaign first', () => {
     const { one } = voterB();
     one.give({ type: 'windows-held', held: new Map(), isCaughtUp: false, handedOverTo: null });
     expect(untilCampaign(one)).toBe(untilCampaign(voterB().one) + VOTERS.length * electionStepMs);
   });
 
-  it('asks first, votes for itself only when a majority would follow, and leads when their votes are in the log', () => {
+  it('runs a pre-vote, votes for itself only with majority support, and leads once the votes are in the log', () => {
     const { scribe, one, committee } = voterB();
     one.learn([scribe.hello('x')]);
     one.give({ type: 'peer-up', peer: 'x' });
@@ -201,7 +201,7 @@ describe('a candidate', () => {
     expect(won.report).toContainEqual({ event: 'became-coordinator', term: 2 });
   });
 
-  it('that has asked for votes does not give up for a late heartbeat of the old coordinator', () => {
+  it('that has requested votes ignores a late heartbeat from the old coordinator', () => {
     const { scribe, one } = voterB();
     untilCampaign(one);
     for (const from of ['c', 'd']) one.hear(from, yes);
@@ -218,7 +218,7 @@ describe('a candidate', () => {
     expect(one.state.election.campaign?.pre).toBe(true);
   });
 
-  it('that is refused for an old term asks for a later one, and does not follow a wild one', () => {
+  it('that is rejected for a stale term retries with a later one, and ignores implausible terms', () => {
     const { one } = voterB();
     untilCampaign(one);
     one.hear('a', { ...yes, granted: false, termMax: 41 });
@@ -229,7 +229,7 @@ describe('a candidate', () => {
     expect(one.state.election.campaign).toMatchObject({ term: 42 });
   });
 
-  it('of a split vote asks again, for the next term', () => {
+  it('retries with the next term after a split vote', () => {
     const { scribe, one } = voterB();
     const atMs = untilCampaign(one);
     for (const from of ['a', 'c']) one.hear(from, yes);

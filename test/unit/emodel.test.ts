@@ -1,5 +1,5 @@
-// The E-model against figures that ITU-T publishes, and against what any quality model must do: more loss, delay or
-// jitter is never better.
+// Tests the E-model against the values that ITU-T publishes, and for monotonicity: more loss, delay or jitter never
+// improves the score.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -14,7 +14,7 @@ describe('ratings', () => {
   });
 
   it.each([
-    // G.107, Annex B, table B.1 (the limits of user satisfaction), and the ends of the scale.
+    // G.107 Annex B, table B.1 (user satisfaction limits), and the ends of the scale.
     [90, 4.34],
     [80, 4.03],
     [70, 3.6],
@@ -30,19 +30,19 @@ describe('ratings', () => {
   });
 
   it.each([
-    // Ie,eff = Ie + (95 - Ie) Ppl / (Ppl / BurstR + Bpl), by hand.
+    // Computed by hand from Ie,eff = Ie + (95 - Ie) Ppl / (Ppl / BurstR + Bpl).
     ['G.711 without concealment, 1 %', { ie: 0, bpl: 4.3 }, 0.01, 1, 95 / 5.3],
     ['G.711 without concealment, 5 %', { ie: 0, bpl: 4.3 }, 0.05, 1, (95 * 5) / 9.3],
     ['no loss', { ie: 11, bpl: 19 }, 0, 1, 11],
     ['G.729A, 2 %', { ie: 11, bpl: 19 }, 0.02, 1, 11 + (84 * 2) / 21],
     ['in bursts twice as long', { ie: 0, bpl: 25.1 }, 0.05, 2, (95 * 5) / 27.6],
-  ])('%s costs what the formula says', (_, impairment, lossShare, burstRatio, expected) => {
+  ])('matches the loss formula: %s', (_, impairment, lossShare, burstRatio, expected) => {
     expect(lossImpairment(impairment, lossShare, burstRatio)).toBeCloseTo(expected, 9);
   });
 
   it.each([
-    // A second program's results for G.107, 7.4 (Idte with TELR 65, Idle with WEPL 110, Idd; No from 7.2); at 0 only
-    // Idle is left.
+    // Results of an independent implementation of G.107, 7.4 (Idte with TELR 65, Idle with WEPL 110, Idd; No from 7.2).
+    // At 0 ms only Idle remains.
     [0, 0.149],
     [100, 2.69],
     [150, 3.82],
@@ -52,7 +52,7 @@ describe('ratings', () => {
     expect(Math.abs(delayImpairment(ms) - points)).toBeLessThan(0.01);
   });
 
-  it('knows the codecs by their SDP names in any case, and says when it does not', () => {
+  it('matches SDP codec names case-insensitively, and returns null for unknown codecs', () => {
     expect(['PCMU', 'pcma', 'opus', 'Opus', 'G729'].map((codec) => mosOf({ ...undisturbed, codec }) !== null)).toEqual([
       true,
       true,
@@ -65,7 +65,7 @@ describe('ratings', () => {
 });
 
 describe('jitter', () => {
-  it('costs the delay of a buffer of four mean deviations, and beyond 200 ms what comes too late', () => {
+  it('adds the delay of a buffer of four mean deviations, and late loss beyond 200 ms', () => {
     expect(playoutOf(0)).toEqual({ delayMs: 0, lateShare: 0 });
     expect(playoutOf(10).delayMs).toBeCloseTo(28.28, 2);
     expect(playoutOf(70.7)).toMatchObject({ lateShare: 0 });
@@ -74,7 +74,7 @@ describe('jitter', () => {
   });
 });
 
-it('is never better for more loss, burstiness, delay or jitter, and stays on the scale', () => {
+it('never improves with more loss, burstiness, delay or jitter, and stays within the scale', () => {
   const share = fc.double({ min: 0, max: 1, noNaN: true });
   const ms = fc.double({ min: 0, max: 3000, noNaN: true });
   const input = fc.record({
@@ -89,7 +89,7 @@ it('is never better for more loss, burstiness, delay or jitter, and stays on the
       const worse = { ...better, [key]: key === 'lossShare' ? Math.min(1, better.lossShare + more) : better[key] + more * 1000 };
       const a = mosOf(better) as number;
       const b = mosOf(worse) as number;
-      // The Recommendation's own Idte is as low as -0.2 around 1 ms, against 0 without any delay: 0.002 of a point.
+      // In the Recommendation, Idte dips to -0.2 around 1 ms compared with 0 at no delay, which is 0.002 MOS.
       expect(b).toBeLessThanOrEqual(a + (better.oneWayDelayMs < 3 && better.jitterMs < 3 ? 0.005 : 1e-9));
       expect(b).toBeGreaterThanOrEqual(1);
       expect(a).toBeLessThanOrEqual(4.5);

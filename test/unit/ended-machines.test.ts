@@ -1,4 +1,5 @@
-// Machines that end before they join are noticed while the others are waited for, with the vendor's reason.
+// Tests that instances that terminate before joining are detected during swarm formation and reported with the
+// provider's reason.
 
 import { expect, it } from 'vitest';
 import type { Cloud, Instance, InstanceState } from '../../bootstrap/cloud.ts';
@@ -41,33 +42,33 @@ function bench(more: Partial<WatchInit> = {}) {
   return { clock, states, found, begin };
 }
 
-it('tells the one that ended, and not one without which the run begins', async () => {
+it('reports a terminated instance, but not one that the run does not need', async () => {
   const { clock, states, found } = bench();
   await clock.advance(60_000);
   expect(found).toEqual([]);
   states.set('i-2', 'stopping');
   await clock.advance(15_000);
-  expect(found).toEqual([`aws us-east-1: machine i-2 ended before the run began: ${DISK}`]);
+  expect(found).toEqual([`aws us-east-1: instance i-2 terminated before the run started: ${DISK}`]);
 });
 
-it('goes on while the remaining instances suffice', async () => {
+it('keeps waiting while enough instances remain', async () => {
   const { clock, states, found } = bench({ suffice: (remaining) => remaining.length >= 1 });
   states.set('i-2', 'gone');
   await clock.advance(60_000);
   expect(found).toEqual([]);
   states.set('i-1', 'gone');
   await clock.advance(15_000);
-  expect(found).toEqual([expect.stringContaining('2 machines ended before the run began')]);
+  expect(found).toEqual([expect.stringContaining('2 instances terminated before the run started')]);
 });
 
-it('reports nothing unless the coordinator confirms that the run has not begun', async () => {
+it('reports nothing unless the coordinator confirms that the run has not started', async () => {
   const { clock, states, found } = bench({ confirm: async () => false });
   states.set('i-2', 'gone');
   await clock.advance(60_000);
   expect(found).toEqual([]);
 });
 
-it('looks no longer when the run has begun', async () => {
+it('stops polling once the run has started', async () => {
   const { clock, states, found, begin } = bench();
   begin();
   states.set('i-1', 'gone');
@@ -75,13 +76,13 @@ it('looks no longer when the run has begun', async () => {
   expect(found).toEqual([null]);
 });
 
-it("has EC2's reason, and what it means", async () => {
+it("includes EC2's state reason and an explanation", async () => {
   const reason = (InstanceId: string, Code: string, Message: string) => ({ InstanceId, StateReason: { Code, Message } });
   const instances = [reason('i-1', 'Client.InternalError', DISK), reason('i-2', 'Server.InternalError', 'it broke'), { InstanceId: 'i-3' }];
   const call = (async () => ok({ Reservations: [{ Instances: instances }] })) as unknown as CallEc2;
   const answer = await endReasons(call, ['i-1', 'i-2', 'i-3']);
   expect(answer.ok && [...answer.value]).toEqual([
-    ['i-1', expect.stringMatching(/^Client\.InternalError: Client error on launch \(usually a disk .* KMS key\)$/)],
+    ['i-1', expect.stringMatching(/^Client\.InternalError: Client error on launch \(usually the volume .* KMS key policy\)$/)],
     ['i-2', 'Server.InternalError: it broke'],
   ]);
 });

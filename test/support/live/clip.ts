@@ -1,6 +1,6 @@
-// A short clip of two renditions, encoded by ffmpeg once a machine and kept in its folder for temporary files: less than
-// a core-second, and nothing for the tests after the first. Cut into segments of a second as transport streams, and the
-// same packed as CMAF; whoever serves them makes a live stream out of them.
+// Provides a short clip with two renditions. ffmpeg encodes it once per machine (less than one CPU second), and it is
+// cached in the temporary folder. The clip has one-second segments, as both MPEG-TS and CMAF, which a server can loop
+// into a live stream.
 
 import { execFile } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
@@ -10,12 +10,12 @@ import { promisify } from 'node:util';
 
 export const CONTAINERS = ['ts', 'cmaf'] as const;
 export type ClipContainer = (typeof CONTAINERS)[number];
-/** Best first: 320 x 180 at 310 kbit/s, 160 x 90 at 110. */
+/** Highest quality first: 320x180 at 310 kbit/s, then 160x90 at 110 kbit/s. */
 export const CLIP_RENDITIONS = ['high', 'low'] as const;
 
 const SECONDS = 24;
 const FRAMES_PER_SECOND = 12;
-/** Another clip is another folder. */
+/** Change the folder name whenever the clip changes. */
 const FOLDER = join(tmpdir(), 'quilt-clip-1');
 
 const run = promisify(execFile);
@@ -54,11 +54,11 @@ async function encode(folder: string): Promise<void> {
   const again = ['0:v', '0:a', '1:v', '1:a'].flatMap((stream) => ['-map', stream]);
   const packed = ['-c', 'copy', '-bsf:a', 'aac_adtstoasc', ...hls, '-hls_segment_type', 'fmp4', '-hls_fmp4_init_filename', '%v-init.mp4'];
   await run('ffmpeg', [...quiet, ...both, ...again, ...packed, ...streams, ...names('m4s')], { cwd: cmaf });
-  // Where it only packs, ffmpeg knows no bitrates and lists nothing.
+  // When it only remuxes, ffmpeg has no bit rates and writes an empty master playlist.
   copyFileSync(join(ts, 'master.m3u8'), join(cmaf, 'master.m3u8'));
 }
 
-/** The folder with `ts/` and `cmaf/`: in each `master.m3u8`, `high.m3u8`, `low.m3u8` and what they name. */
+/** Returns the folder that contains `ts/` and `cmaf/`, each with `master.m3u8`, `high.m3u8`, `low.m3u8` and their segments. */
 export async function clipFolder(): Promise<string> {
   if (existsSync(FOLDER)) return FOLDER;
   const folder = mkdtempSync(`${FOLDER}-`);
@@ -67,7 +67,7 @@ export async function clipFolder(): Promise<string> {
     renameSync(folder, FOLDER);
   } catch (error) {
     rmSync(folder, { recursive: true });
-    // Somebody else's came first, and is the same.
+    // Another process may have created the same clip first.
     if (!existsSync(FOLDER)) throw error;
   }
   return FOLDER;
@@ -78,7 +78,7 @@ export interface ClipSegment {
   readonly seconds: number;
 }
 
-/** The segments of a rendition in order, and what stands before them for all. */
+/** Returns the segments of a rendition in order, and its EXT-X-MAP tag. */
 export function clipSegments(
   folder: string,
   container: ClipContainer,

@@ -1,49 +1,49 @@
-// hls.js in Chromium plays a stream and tells what a person would have seen: the judge of streams that the target or
-// nginx serves, and of what our own viewers say of them. The page comes from the stream's own origin, so cookies go with
-// it as they would in a webcast.
+// Plays a stream with hls.js in Chromium and reports what a user would have seen. This is the reference for the test
+// streams and for our own viewers' measurements. The page is served from the stream's origin, so cookies are sent as in
+// a real webcast.
 
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import type { Browser } from 'playwright-core';
 
 export interface PlayOptions {
-  /** Of wall time, from the first frame on; shorter when a recording ends. */
+  /** Wall-clock time to play, from the first frame. Playback stops earlier if a VOD stream ends. */
   readonly seconds: number;
-  /** Of the whole page, kbit/s. */
+  /** Bandwidth limit for the whole page, in kbit/s. */
   readonly kbps?: number;
-  /** Settings of hls.js, as its manual has them. */
+  /** hls.js configuration. */
   readonly config?: Readonly<Record<string, unknown>>;
-  /** Called in the middle: to change something at the server. */
+  /** Called halfway through playback, for example to reconfigure the server. */
   readonly during?: () => Promise<void>;
 }
 
-/** All moments in milliseconds since the player was given the address. */
+/** Playback result. Times are in milliseconds since the player received the URL. */
 export interface Played {
-  /** Null when there was no picture. */
+  /** Null if no frame was shown. */
   readonly firstFrameMs: number | null;
-  /** Times without anything to show, after the beginning. */
+  /** Stalls after playback started. */
   readonly stalls: readonly { readonly atMs: number; readonly lengthMs: number }[];
-  /** Heights of the renditions, the first choice too. */
+  /** Rendition switches, including the initial selection. */
   readonly levels: readonly { readonly atMs: number; readonly height: number }[];
-  /** Behind the live edge at the end, as hls.js has it; null for a recording. */
+  /** Final distance from the live edge according to hls.js. Null for VOD. */
   readonly latencyMs: number | null;
   readonly fragments: readonly { readonly atMs: number; readonly file: string; readonly bytes: number }[];
-  /** `details` of hls.js errors, with `!` before fatal ones. */
+  /** The `details` of hls.js errors. Fatal errors are prefixed with `!`. */
   readonly errors: readonly string[];
-  /** How far the picture got. */
+  /** Duration of the media that was played. */
   readonly playedMs: number;
-  /** Red, green and blue in the middle of the last picture. */
+  /** RGB color at the center of the last frame. */
   readonly colour: readonly number[];
 }
 
-/** Who has no picture after so long has none, also on a busy machine. */
+/** Time limit for the first frame, long enough for a busy machine. */
 const FIRST_FRAME_MS_MAX = 20_000;
 
 const library = readFileSync(createRequire(import.meta.url).resolve('hls.js/dist/hls.min.js'), 'utf8');
 
 /**
- * Runs in the page. It stalls when the video waits for data, and not when a busy machine shows it late; less than
- * STALL_MS is seen by nobody.
+ * Script that runs in the page. A stall is counted when the video waits for data, not when a busy machine renders late.
+ * Waits shorter than STALL_MS are imperceptible and ignored.
  */
 const PLAYER = `
 const STALL_MS = 100;

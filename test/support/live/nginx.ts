@@ -1,6 +1,6 @@
-// nginx from Debian's package serves a live stream: HTTP/1.1 on one port, HTTP/2 and HTTP/1.1 over TLS on another. The
-// stream is a clip (clip.ts) that begins anew with a discontinuity when it is over; all there is to do for it is to
-// write two small playlists a second. Its log is the server's own truth.
+// Serves a live stream with Debian's nginx: HTTP/1.1 on one port, and HTTP/2 and HTTP/1.1 over TLS on another. The
+// stream loops the clip from clip.ts with a discontinuity, so only the playlists are rewritten each second. The access
+// log provides the server-side view.
 
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,15 +12,15 @@ import { freePort } from '../peers/ports.ts';
 import { CLIP_RENDITIONS, CONTAINERS, clipFolder, clipSegments } from './clip.ts';
 
 export interface LiveServer {
-  /** Master playlists are at `/ts/master.m3u8` and `/cmaf/master.m3u8` of both. */
+  /** Base URL. Both ports serve master playlists at `/ts/master.m3u8` and `/cmaf/master.m3u8`. */
   readonly url: string;
-  /** With a certificate that it signed itself, PEM. */
+  /** TLS URL and its self-signed certificate in PEM format. */
   readonly secure: { readonly url: string; readonly cert: string };
-  /** Each answer from now on goes at most so fast; null is no limit. Idle connections are closed by it. */
+  /** Limits the rate of subsequent responses, or removes the limit if null. Closes idle connections. */
   throttle(kbps: number | null): Promise<void>;
-  /** Playlists stop changing, or go on where the stream would be now. */
+  /** Freezes the playlists, or resumes them at the current live position. */
   stall(isStalled: boolean): void;
-  /** What was asked for, in the order of the answers' ends. */
+  /** Returns the logged requests in order of completion. */
   requests(): { readonly protocol: string; readonly status: number; readonly bytes: number; readonly path: string }[];
   stop(): Promise<void>;
 }
@@ -42,7 +42,7 @@ function livePlaylist({ map, segments }: ReturnType<typeof clipSegments>, first:
   return `${lines.join('\n')}\n`;
 }
 
-/** Writes the playlists of all renditions into `folder`, once a second. */
+/** Writes the playlists of all renditions to `folder` once per second. */
 function goLive(clip: string, folder: string): { stall: (isStalled: boolean) => void; stop: () => void } {
   const startedMs = wallNowMs();
   const renditions = CONTAINERS.flatMap((container) =>

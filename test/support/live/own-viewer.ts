@@ -1,5 +1,5 @@
-// One viewer of ours in front of a stream, outside any run: what it saw is told in the words of the browser's player
-// beside this file, so that both can be compared.
+// Runs one of our HLS viewers against a stream, outside a run. The result has the same form as that of the browser
+// player in hls-player.ts, so the two can be compared.
 
 import { z } from 'zod';
 import { monotonicNowMs } from '../../../node/adapters/clock.ts';
@@ -15,9 +15,9 @@ import { createTimers } from '../../../node/worker/timers.ts';
 export interface Seen {
   firstFrameMs: number | null;
   readonly stallsMs: number[];
-  /** Of each segment, bit/s. */
+  /** Bit rate of each segment, in bit/s. */
   readonly rates: number[];
-  /** At the last look. */
+  /** Latency at the last sample. */
   latencyMs: number | null;
   readonly failures: string[];
 }
