@@ -233,7 +233,7 @@ describe.skipIf(need.isMissing)(need.title('the console page in a screen reader'
     const { demo, page } = await kit.open({ hours: QUIET_HOURS });
     await goToView(page, demo, view('Scoreboard, chart data tables open'));
     const failing = page.getByRole('region', { name: 'Thresholds' }).getByRole('listitem').filter({ hasText: 'sip_call_failed' });
-    expect(await failing.ariaSnapshot()).toMatch(/not met[\s\S]*measured 0\.81\s%, limit 0\.5\s%/);
+    expect(await failing.ariaSnapshot()).toMatch(/not met[\s\S]*measured 0\.81\s%, limit 0\.50\s%/);
     const names = await page.evaluate(
       '[...document.querySelectorAll("table")].map((table) => table.getAttribute("aria-label") ?? table.caption?.textContent ?? "")',
     );
