@@ -1,5 +1,5 @@
-// The tables and pure functions of the EC2 cloud: error codes to causes, the clock of an answer, waits, places of plan
-// B, tokens, the processors of a type, the policy.
+// Tests the tables and pure functions of the EC2 adapter: error classification, clock skew detection, backoff, fallback
+// placements, client tokens, instance architectures and the IAM policy.
 
 import { describe, expect, it } from 'vitest';
 import type { LaunchOrder } from '../../bootstrap/cloud.ts';
@@ -64,12 +64,12 @@ describe('refusals', () => {
     ['Client.VolumeLimitExceeded', 'quota'],
     ['Client.InvalidSnapshot.NotFound', 'invalid'],
     ['Client.SomethingNew', 'invalid'],
-  ])('a machine that ended for %s is %s', (reason, cause) => {
+  ])('an instance terminated with %s is %s', (reason, cause) => {
     expect(refusalOf('i-1', { name: nameOfReason(reason), message: reason }, 0).cause).toBe(cause);
   });
 
-  it('names the region where keys are refused that are right elsewhere', () => {
-    expect(refusalOf('x', { name: 'AuthFailure' }, 0).hint).toMatch(/AWS_ACCESS_KEY_ID.*region.*switched on.*AWS_STS_REGIONAL_ENDPOINTS/);
+  it('suggests enabling the region after an AuthFailure', () => {
+    expect(refusalOf('x', { name: 'AuthFailure' }, 0).hint).toMatch(/AWS_ACCESS_KEY_ID.*region.*enabled.*AWS_STS_REGIONAL_ENDPOINTS/);
   });
 
   it.each([
@@ -79,25 +79,25 @@ describe('refusals', () => {
       /QUILT_AWS_TAGS/,
     ],
     ['UnauthorizedOperation', 'You are not authorized to perform this operation.', /--rights/],
-    ['TypeError', 'Invalid character in header content ["authorization"]', /line end .* AWS_SECRET_ACCESS_KEY/],
-  ])('%s with "%s" has a remedy that fits', (name, message, hint) => {
+    ['TypeError', 'Invalid character in header content ["authorization"]', /AWS_SECRET_ACCESS_KEY .* line break/],
+  ])('%s with "%s" has a matching hint', (name, message, hint) => {
     const code = name === 'TypeError' ? { code: 'ERR_INVALID_CHAR' } : {};
     expect(refusalOf('RunInstances', Object.assign(new Error(message), { name }, code), 0).hint).toMatch(hint);
   });
 
-  it('has each code once', () => {
+  it('lists each code once', () => {
     const codes = refusalRows.flatMap((row) => row.codes);
     expect(new Set(codes).size).toBe(codes.length);
   });
 
-  it('takes the system’s code of a network error that has no other name', () => {
+  it('uses the system error code of an unnamed network error', () => {
     expect(refusalOf('x', Object.assign(new Error('connect'), { code: 'ENOTFOUND' }), 0).cause).toBe('unreachable');
   });
 
   it.each([
     [600, 'ahead of'],
     [-600, 'behind'],
-  ])('tells a clock that is %i s off from wrong keys', (seconds, word) => {
+  ])('distinguishes a clock skew of %i s from wrong credentials', (seconds, word) => {
     const wallMs = 1_800_000_000_000;
     const headers = { date: new Date(wallMs - seconds * 1000).toUTCString() };
     const error = Object.assign(new Error('Signature expired'), { name: 'AuthFailure', $response: { headers } });
@@ -108,7 +108,7 @@ describe('refusals', () => {
   });
 });
 
-describe('who these keys are of', () => {
+describe('the caller identity', () => {
   const urlOf = (region: string, values: Readonly<Record<string, string>> = {}) => identityUrlOf((name) => values[name], region);
   it.each([
     ['eu-south-2', {}, 'https://sts.eu-south-2.amazonaws.com'],
@@ -119,7 +119,7 @@ describe('who these keys are of', () => {
     ['eu-south-2', { AWS_ENDPOINT_URL_EC2: 'https://vpce-1.ec2.eu-south-2.vpce.amazonaws.com' }, 'https://sts.eu-south-2.amazonaws.com'],
     ['eu-south-2', { AWS_ENDPOINT_URL_EC2: 'http://127.0.0.1:5000' }, 'http://127.0.0.1:5000'],
     ['eu-south-2', { AWS_ENDPOINT_URL_EC2: 'http://127.0.0.1:1', AWS_ENDPOINT_URL_STS: 'http://127.0.0.1:2' }, 'http://127.0.0.1:2'],
-  ])('is asked in %s with %j at %s', (region, values, url) => {
+  ])('is requested in %s with %j from %s', (region, values, url) => {
     expect(urlOf(region, values)).toBe(url);
   });
 });
@@ -131,12 +131,12 @@ it.each([
   ['eusc-de-east-1', true],
   ['europe', false],
   ['us-east-1a', false],
-])('%s is a region by its form: %s', (text, isOne) => {
+])('%s has the format of a region: %s', (text, isOne) => {
   expect(isRegion(text)).toBe(isOne);
 });
 
 describe('waits', () => {
-  it('grow, are bounded, and differ by half', () => {
+  it('grow exponentially up to a limit, with 50% jitter', () => {
     expect([1, 2, 3, 8, 50].map((tries) => [waitMs(tries, 0), waitMs(tries, 1)])).toEqual([
       [250, 500],
       [500, 1000],
@@ -147,8 +147,8 @@ describe('waits', () => {
   });
 });
 
-describe('calls at once', () => {
-  it('are bounded, all made, and answered in order', async () => {
+describe('concurrent calls', () => {
+  it('are limited, all run, and return results in order', async () => {
     let running = 0;
     let runningMax = 0;
     const items = Array.from({ length: 30 }, (_, index) => index);
@@ -165,7 +165,7 @@ describe('calls at once', () => {
 });
 
 describe('orders', () => {
-  it('are cut into batches that add up', () => {
+  it('are split into batches that add up to the count', () => {
     for (const count of [1, 20, 21, 45, 1000]) expect(batchesOf(count).reduce((sum, size) => sum + size, 0)).toBe(count);
     expect(batchesOf(45)).toEqual([20, 20, 5]);
   });
@@ -181,14 +181,14 @@ describe('orders', () => {
     expect(placesOf({ ...order, zones: [] }).every(({ zone }) => zone === null)).toBe(true);
   });
 
-  it('close a place for capacity, all its zones for a quota, and none for anything else', () => {
+  it('exclude one placement after a capacity error, all its zones after a quota error, and none otherwise', () => {
     const places = placesOf(order);
     const [place] = places as [(typeof places)[0]];
     const closed = (cause: 'capacity' | 'quota' | 'invalid') => closedBy({ code: 'QUILT_X', message: '', cause }, place, places).length;
     expect([closed('capacity'), closed('quota'), closed('invalid')]).toEqual([1, 2, 0]);
   });
 
-  it('have a token for each try, the same each time', () => {
+  it('have a unique, deterministic client token per attempt', () => {
     const places = placesOf(order);
     const tokens = places.flatMap((place) => [0, 1, 2].flatMap((batch) => [1, 20].map((size) => clientTokenOf(order, batch, place, size))));
     const others = [
@@ -218,14 +218,14 @@ describe('orders', () => {
     expect(imageOf(null, type)).toBe(`resolve:ssm:/aws/service/debian/release/12/latest/${architecture}`);
   });
 
-  it('count a stopped machine as there: it has its disk and may be started again', () => {
+  it('count a stopped instance as running, because it keeps its disk and can be restarted', () => {
     expect(['pending', 'running', 'stopping', 'stopped', 'shutting-down', 'terminated'].map(stateOf)).toEqual([
       ...['pending', 'running', 'running', 'running', 'stopping', 'gone'],
     ]);
   });
 });
 
-describe('the least policy', () => {
+describe('the least-privilege policy', () => {
   const { Statement } = JSON.parse(renderPolicy()) as {
     Statement: readonly { Sid: string; Action: readonly string[]; Resource: unknown; Condition?: unknown }[];
   };
@@ -236,7 +236,7 @@ describe('the least policy', () => {
     for (const action of Statement.flatMap(({ Action }) => Action)) expect(action).toMatch(/^(ec2|ssm|iam):[A-Za-z]+$/);
   });
 
-  it('lets nothing be ended or launched without the mark', () => {
+  it('allows launching and terminating only with the run tag', () => {
     const conditionOf = (action: string): unknown => Statement.find(({ Action }) => Action.includes(action))?.Condition;
     expect(conditionOf('ec2:TerminateInstances')).toEqual({ Null: { 'aws:ResourceTag/quilt-run': 'false' } });
     expect(conditionOf('ec2:RunInstances')).toEqual({ Null: { 'aws:RequestTag/quilt-run': 'false' } });

@@ -1,4 +1,4 @@
-// What the media benchmarks read and reckon: processor lists, lines of the C baselines, straight lines through points.
+// Tests the parsers and arithmetic of the media benchmarks: CPU lists, output of the C baselines, and linear regression.
 
 import { describe, expect, it } from 'vitest';
 import { cpuListOf, figuresOf, fitLine, shellTimesOf } from '../../tools/bench/media/parse.ts';
@@ -9,20 +9,20 @@ describe('cpuListOf', () => {
     ['0-2,5', [0, 1, 2, 5]],
     ['3', [3]],
     ['', []],
-  ])('reads %j', (text, cores) => {
+  ])('parses %j', (text, cores) => {
     expect(cpuListOf(text)).toEqual(cores);
   });
 });
 
 describe('figuresOf', () => {
-  it('gives the numbers asked for', () => {
+  it('returns the requested values', () => {
     expect(figuresOf('{"packets":12,"cpuSeconds":0.5,"drops":0}', ['packets', 'cpuSeconds'])).toMatchObject({
       packets: 12,
       cpuSeconds: 0.5,
     });
   });
 
-  it('throws when one is missing or is no number', () => {
+  it('throws when a value is missing or not a number', () => {
     expect(() => figuresOf('{"packets":"12"}', ['packets', 'drops'])).toThrow('no packets, drops in');
   });
 });
@@ -30,12 +30,12 @@ describe('figuresOf', () => {
 describe('shellTimesOf', () => {
   it('adds user and system time', () => {
     expect(shellTimesOf('1m2.500s 0m0.250s')).toBeCloseTo(62.75);
-    expect(() => shellTimesOf('exit 0')).toThrow('no two times');
+    expect(() => shellTimesOf('exit 0')).toThrow('expected two times');
   });
 });
 
 describe('fitLine', () => {
-  it('finds the line that the points lie on', () => {
+  it('fits collinear points exactly', () => {
     const { slope, intercept, rSquared } = fitLine([
       [100, 12],
       [500, 52],
@@ -44,7 +44,7 @@ describe('fitLine', () => {
     expect([slope, intercept, rSquared]).toEqual([expect.closeTo(0.1), expect.closeTo(2), expect.closeTo(1)]);
   });
 
-  it('explains less of points that bend', () => {
+  it('has a lower R² for points on a curve', () => {
     const bent = fitLine([
       [1, 1],
       [2, 4],
@@ -55,7 +55,7 @@ describe('fitLine', () => {
     expect(bent.rSquared).toBeCloseTo(0.969, 3);
   });
 
-  it('explains a level line fully, and refuses a single x', () => {
+  it('has an R² of 1 for a horizontal line, and rejects a single x value', () => {
     expect(
       fitLine([
         [1, 7],

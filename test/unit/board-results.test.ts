@@ -1,4 +1,4 @@
-// What the live view shows of the target: totals, requests, thresholds and media quality, at different terminal sizes.
+// Tests the target results in the live view at different terminal sizes: totals, requests, thresholds and media quality.
 
 import { describe, expect, it } from 'vitest';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';

@@ -1,4 +1,5 @@
-// Of the endpoint type `browser`, what needs no Chromium: its checks, and the arithmetic on a page's statistics.
+// Tests the parts of the `browser` endpoint type that need no Chromium: option validation and the metrics derived from
+// a page's statistics.
 
 import { expect, it } from 'vitest';
 import { ok } from '../../node/base/errors.ts';
@@ -8,15 +9,15 @@ import { PeerMeter } from '../../node/endpoints/browser/peer-meter.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 
 it.each([
-  [{ steps: [{ click: 'a', wait: 'b' }] }, 'a step has one of'],
-  [{ steps: [{ fill: '#name' }] }, 'go together'],
+  [{ steps: [{ click: 'a', wait: 'b' }] }, 'a step needs exactly one of'],
+  [{ steps: [{ fill: '#name' }] }, 'must be used together'],
   [{ camera: './clip.mp4' }, 'ffmpeg -i'],
   [{ timeout: '0s' }, 'more than'],
-])('refuses %j', (more, words) => {
+])('rejects %j', (more, words) => {
   expect(endpointType.options.safeParse({ url: 'http://meet.test/', ...more }).error?.message).toContain(words);
 });
 
-it('tells before a run of a missing file, an address that is no page, and a missing Chromium', () => {
+it('reports a missing file, a non-HTTP URL and a missing Chromium before the run', () => {
   const options = endpointType.options.parse({ url: 'http://meet.test/', steps: [{ goto: 'file:///page.html' }], script: './join.mjs' });
   const problems = endpointType.check?.(options, { fileExists: () => false, commandExists: () => false, read: () => ok(Buffer.of()) });
   expect(problems).toMatchObject([{ key: 'script' }, { key: 'steps[0].goto' }, { code: 'QUILT_BROWSER_MISSING' }]);
@@ -33,7 +34,7 @@ function measured(...totals: object[]) {
   return { scores, ...Object.fromEntries(statistics.snapshot().series.map(({ metric, data }) => [metric, data])) };
 }
 
-it('counts a freeze while it lasts, and not again when the browser tells of its end', () => {
+it('counts a freeze while it lasts, and not again when the browser reports its end', () => {
   expect(
     measured({ framesDecoded: 150 }, { framesDecoded: 150 }, { framesDecoded: 270, freezeCount: 1, totalFreezesDuration: 6 }),
   ).toMatchObject({
@@ -43,7 +44,7 @@ it('counts a freeze while it lasts, and not again when the browser tells of its 
   });
 });
 
-it('tells loss before and after repair, and takes nonsense for nothing', () => {
+it('reports loss before and after repair, and ignores invalid values', () => {
   const sound = { kind: 'audio', codec: 'opus' };
   const lossy = { ...sound, packetsReceived: 198, retransmittedPacketsReceived: 8, packetsLost: 10 };
   expect(measured({ ...sound, packetsReceived: 100, packetsLost: -1, jitter: 'much' }, lossy)).toMatchObject({

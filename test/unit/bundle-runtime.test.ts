@@ -25,7 +25,7 @@ describe('the runtime of the bundle', () => {
     [condaForge, 'shared libraries'],
     [distribution, 'shared libraries'],
     [alpine, 'musl'],
-  ])('is refused for %o', (current, reason) => {
+  ])('is rejected for %o', (current, reason) => {
     expect(chooseRuntime(false, { pinned: null, current })).toMatchObject({
       problems: [{ code: 'QUILT_BUNDLE_RUNTIME', message: expect.stringContaining(reason) }],
     });

@@ -1,6 +1,6 @@
-// The tracker of the booting machines on a hand clock: the seed gives each block out once, nobody waits for a machine
-// that died, lies or cannot be reached, and what is no report is none. And the block list: ranges cover the bundle
-// exactly, and the bytes of the list decide its hash.
+// Tests the bundle tracker for booting instances with a manual clock. The seed serves each block once, no instance
+// waits for a peer that is dead, dishonest or unreachable, and invalid reports are rejected. Also tests that block
+// ranges cover the bundle exactly and that the list's hash matches its bytes.
 
 import { createHash } from 'node:crypto';
 import fc from 'fast-check';
@@ -47,19 +47,19 @@ function lab(expected = 4): Lab {
 }
 
 describe('the tracker', () => {
-  it('gives a lone machine a few blocks at a time, and no block to two machines', () => {
+  it('assigns a few blocks at a time, and never the same block to two instances', () => {
     const { say } = lab();
     const one = say(1, 0).take;
     const two = say(2, 0).take;
     expect(one).toHaveLength(4);
     expect(two).toHaveLength(4);
     expect(new Set([...one, ...two]).size).toBe(8);
-    // Eight are on their way; the line is not shared by more.
+    // Eight blocks are in flight, which is the limit for the seed's uplink.
     expect(say(3, 0).take).toEqual([]);
     expect(say(1, 100, { have: one, taking: [] }).take).toHaveLength(2);
   });
 
-  it('sends what nobody has from the seed once, while machines tell each other the rest', () => {
+  it('serves each block from the seed once, while peers exchange the rest', () => {
     const { say } = lab(8);
     const given: number[] = [];
     const have = new Map<number, number[]>();
@@ -74,7 +74,7 @@ describe('the tracker', () => {
     expect([...have.values()].map((each) => each.length)).toEqual(Array(8).fill(BLOCKS));
   });
 
-  it('gives a machine that gets nowhere one block that others have', () => {
+  it('lets a stalled instance fetch one block from the seed although peers have it', () => {
     const { say } = lab();
     say(1, 0, { have: ALL });
     expect(say(2, 0).take).toEqual([]);
@@ -83,7 +83,7 @@ describe('the tracker', () => {
     expect(say(2, 3_100).take).toHaveLength(1);
   });
 
-  it('gives a block out again when its machine gave up on it, or has been silent', () => {
+  it('reassigns a block when its instance gives up or stops reporting', () => {
     const { say } = lab(1);
     const first = say(1, 0).take;
     expect(say(1, 300, { taking: first }).take).toEqual([]);
@@ -92,26 +92,26 @@ describe('the tracker', () => {
     expect(say(3, 20_000).take).toEqual(first);
   });
 
-  it('lets nobody hold a block for ever', () => {
+  it('expires a block assignment', () => {
     const { say } = lab();
     const first = say(1, 0).take;
     for (let nowMs = 5_000; nowMs <= 30_000; nowMs += 5_000) expect(say(1, nowMs, { taking: first }).take).toEqual([]);
-    // It may take them anew, as anybody may.
+    // The expired blocks can be assigned to any instance, including this one.
     expect(say(1, 30_100, { taking: first }).take).toEqual(first);
   });
 
-  it('does not count on a machine that cannot be reached, or that the asker knows as bad', () => {
+  it('does not rely on a peer that is unreachable or that the requester avoids', () => {
     const { say } = lab();
     say(1, 0, { have: ALL, port: null });
     expect(say(2, 0)).toMatchObject({ peers: [], take: [0, 1, 2, 3] });
     say(3, 0, { have: ALL });
     expect(say(4, 0).take).toEqual([]);
     expect(say(4, 0, { avoid: ['10.0.0.3:4001'] })).toMatchObject({ take: [4, 5], peers: [{ host: '10.0.0.2' }] });
-    // Others still hear of it: one machine's word changes only its own answers.
+    // Other instances still get this peer, because `avoid` affects only the requester's responses.
     expect(say(5, 0).peers.map(({ host }) => host)).toContain('10.0.0.3');
   });
 
-  it('names machines by the address that they are seen from or tell, those with something to give first, and not too many', () => {
+  it('lists a limited number of peers by observed or advertised address, useful ones first', () => {
     const { say } = lab(100);
     for (let machine = 2; machine < 40; machine++) say(machine, 0, machine === 39 ? { have: [7], host: 'other.example' } : {});
     const { peers } = say(1, 0);
@@ -120,24 +120,24 @@ describe('the tracker', () => {
     expect(peers.slice(1).every(({ host }) => /^10\.0\.0\.\d+$/.test(host))).toBe(true);
   });
 
-  it('counts machines that have had everything, also when they have gone', () => {
+  it('counts completed instances, even after they leave', () => {
     const { say } = lab(3);
     expect(say(1, 0, { have: ALL })).toMatchObject({ complete: 1, expected: 3 });
     expect(say(1, 300, { have: ALL })).toMatchObject({ complete: 1 });
-    // Who has all needs nobody.
+    // An instance that has all blocks needs no peers.
     expect(say(3, 300, { have: [0] }).peers).toHaveLength(1);
     expect(say(1, 300, { have: ALL }).peers).toEqual([]);
     expect(say(2, 60_000, { have: ALL })).toMatchObject({ complete: 2, peers: [] });
   });
 
-  it('asks for fewer reports when machines are many', () => {
+  it('increases the report interval when there are many instances', () => {
     const { say } = lab(4096);
     expect(say(0, 0).pauseS).toBe(0.3);
     for (let machine = 1; machine < 600; machine++) say(machine, 0);
     expect(say(0, 0).pauseS).toBe(2);
   });
 
-  it('is full at some point', () => {
+  it('limits the number of instances', () => {
     const tracker = createTracker({ blockCount: BLOCKS, expected: 1, random: () => 0.5 });
     const report = (machine: number) =>
       tracker.report({ id: idOf(machine), port: null, host: null, have: bits(...ALL), taking: [], avoid: [] }, '10.0.0.1', 0);
@@ -150,28 +150,28 @@ describe('the tracker', () => {
 describe('a report', () => {
   const sound = { id: idOf(1), port: 4001, host: null, have: bits(3), taking: [2], avoid: ['10.0.0.2:4001'] };
 
-  it('is read', () => {
+  it('is parsed', () => {
     expect(parseReport(JSON.stringify(sound), BLOCKS)).toEqual(sound);
   });
 
   it.each([
-    ['no JSON', '{'],
-    ['no object', '[]'],
-    ['another id', JSON.stringify({ ...sound, id: '../x' })],
-    ['a port that is none', JSON.stringify({ ...sound, port: 0 })],
+    ['invalid JSON', '{'],
+    ['not an object', '[]'],
+    ['an invalid id', JSON.stringify({ ...sound, id: '../x' })],
+    ['an invalid port', JSON.stringify({ ...sound, port: 0 })],
     ['a host with a path', JSON.stringify({ ...sound, host: 'a/b' })],
     ['a host with a line break', JSON.stringify({ ...sound, host: 'a\r\nb' })],
     ['too few bits', JSON.stringify({ ...sound, have: '00' })],
     ['too many bits', JSON.stringify({ ...sound, have: '00'.repeat(10_000) })],
-    ['too much that it avoids', JSON.stringify({ ...sound, avoid: Array(65).fill('x') })],
-    ['a word more', JSON.stringify({ ...sound, admin: true })],
-  ])('is refused: %s', (_what, text) => {
+    ['too many avoided peers', JSON.stringify({ ...sound, avoid: Array(65).fill('x') })],
+    ['an unknown field', JSON.stringify({ ...sound, admin: true })],
+  ])('is rejected: %s', (_what, text) => {
     expect(parseReport(text, BLOCKS)).toBeNull();
   });
 });
 
 describe('blocks', () => {
-  it('cover a bundle of any size exactly, and are never too many', () => {
+  it('cover a bundle of any size exactly, within the block limit', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 4 * 1024 ** 3 }), (sizeBytes) => {
         const blockBytes = blockBytesFor(sizeBytes);
@@ -190,7 +190,7 @@ describe('blocks', () => {
     for (const index of [-1, 0.5, Number.NaN, 2 ** 60]) expect(blockRange({ sizeBytes: 10, blockBytes: 4 }, index)).toBeNull();
   });
 
-  it('are listed in bytes of which the hash is told', () => {
+  it('are encoded as a list with a matching hash', () => {
     const { text, sha256 } = encodeBlockList({ sizeBytes: 5, blockBytes: 4, sha256: ['aa', 'bb'] });
     expect(JSON.parse(text)).toEqual({ sizeBytes: 5, blockBytes: 4, sha256: ['aa', 'bb'] });
     expect(sha256).toBe(createHash('sha256').update(text).digest('hex'));

@@ -1,5 +1,5 @@
-// Bundles come from other machines: what leaves their folder, is too large or is not what its hash says is refused;
-// what was packed is unpacked byte for byte.
+// Bundles come from other machines, so paths that escape the folder, oversized bundles and hash mismatches must be
+// rejected. Packed files must be unpacked byte for byte.
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,7 +22,7 @@ const pack = (...paths: string[]) =>
   packBundle({ scenarioPath: join(folder, 's.yaml'), scenarioText: 'name: s\n', variables: { v: '1' }, tags: { t: '2' }, paths });
 
 describe('a bundle', () => {
-  it('brings the files of a scenario along', () => {
+  it('includes the files of a scenario', () => {
     const packed = pack('run.sh', './data/rows.csv');
     if (!packed.ok) throw new Error('not packed');
     const bytes = encodeBundle(packed.value);
@@ -35,14 +35,14 @@ describe('a bundle', () => {
     expect(unpackBundle(decoded.value, hashOf(bytes), join(folder, 'bundles'))).toBe(unpacked);
   });
 
-  it('has the same bytes whatever the order of its files', () => {
+  it('has the same bytes regardless of file order', () => {
     const one = pack('run.sh', 'data/rows.csv');
     const other = pack('data/rows.csv', 'run.sh');
     if (!one.ok || !other.ok) throw new Error('not packed');
     expect(hashOf(encodeBundle(one.value))).toBe(hashOf(encodeBundle(other.value)));
   });
 
-  it('tells every file that it cannot take', () => {
+  it('reports every file that it cannot include', () => {
     const packed = pack('../outside', '/etc/hostname', 'missing.csv');
     expect(packed.ok ? [] : packed.problems.map(({ code }) => code)).toEqual([
       'QUILT_BUNDLE_OUTSIDE',
@@ -54,23 +54,23 @@ describe('a bundle', () => {
   const sound: Bundle = { scenarioFile: 's.yaml', scenarioText: '', variables: {}, tags: {}, files: [] };
   const file = (path: string) => ({ path, bytes: new Uint8Array(), executable: false });
   it.each([
-    ['no bundle at all', [1, 2]],
-    ['a scenario elsewhere', { ...sound, scenarioFile: '../s.yaml' }],
-    ['a file elsewhere', { ...sound, files: [file('../../x')] }],
-    ['an absolute file', { ...sound, files: [file('/x')] }],
+    ['not a bundle', [1, 2]],
+    ['a scenario outside the folder', { ...sound, scenarioFile: '../s.yaml' }],
+    ['a file outside the folder', { ...sound, files: [file('../../x')] }],
+    ['an absolute path', { ...sound, files: [file('/x')] }],
     ['a file without content', { ...sound, files: [{ path: 'x' }] }],
-    ['a variable that is no text', { ...sound, variables: { x: 1 } }],
-  ])('is refused: %s', (_what, value) => {
+    ['a variable that is not a string', { ...sound, variables: { x: 1 } }],
+  ])('is rejected: %s', (_what, value) => {
     expect(decodeBundle(encode(value))).toMatchObject({ ok: false, problems: [{ code: 'QUILT_BUNDLE_BAD' }] });
   });
 
-  it('is refused when it is rubbish', () => {
+  it('is rejected when it is garbage', () => {
     expect(decodeBundle(new Uint8Array(1000).fill(0xff)).ok).toBe(false);
   });
 });
 
 describe('blobs', () => {
-  it('are asked for from peer to peer until one has what the hash says', async () => {
+  it('are requested from one peer after another until the hash matches', async () => {
     const bytes = new Uint8Array([1, 2, 3]);
     const asked: string[] = [];
     const blobs = createBlobs(
@@ -94,7 +94,7 @@ describe('blobs', () => {
       expect(() => blobs.serve('peer', new TextEncoder().encode(request))).toThrow('no such blob');
   });
 
-  /** A peer as a mesh has it: what it throws is a refusal. */
+  /** Mocks a mesh peer: an exception in its handler becomes a rejected request. */
   const peerWith = (serve: (request: Uint8Array) => Uint8Array) => async (_peer: string, request: Uint8Array) => {
     try {
       return ok(serve(request));
@@ -103,11 +103,11 @@ describe('blobs', () => {
     }
   };
 
-  it.each([1, PIECE_BYTES, 2 * PIECE_BYTES + 3])('of %i bytes come piece by piece', async (size) => {
+  it.each([1, PIECE_BYTES, 2 * PIECE_BYTES + 3])('of %i bytes are fetched in chunks', async (size) => {
     const bytes = Uint8Array.from({ length: size }, (_, index) => index % 251);
     const has = createBlobs(
       join(folder, `has-${size}`),
-      () => Promise.reject(new Error('asks nobody')),
+      () => Promise.reject(new Error('unexpected request')),
       () => 0,
     );
     const hash = has.put(bytes);
@@ -121,7 +121,7 @@ describe('blobs', () => {
     expect(asked).toEqual(Array.from({ length: Math.floor(size / PIECE_BYTES) + 1 }, (_, index) => String(index * PIECE_BYTES)));
   });
 
-  it('that are large spread from neighbor to neighbor, so that the seed uploads few copies', async () => {
+  it('that are large spread from peer to peer, so that the seed uploads few copies', async () => {
     const clock = createHandClock();
     const bytes = new Uint8Array(100_000).fill(7);
     const nodes = new Map<string, Blobs>();

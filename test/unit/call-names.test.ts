@@ -1,4 +1,4 @@
-// One threshold over `sip` and `h323`.
+// Tests the `call_*` metric aliases, which let one threshold cover both `sip` and `h323`.
 
 import { expect, it } from 'vitest';
 import { endpointType as h323 } from '../../node/endpoints/h323/index.ts';
@@ -37,11 +37,11 @@ it('merges the samples of both', () => {
   ]);
 });
 
-it('suggests such a name', () => {
+it('suggests an alias for a misspelled name', () => {
   expect(parse({ call_setpu: 'max<1s' })).toMatchObject({ problems: [{ hint: 'did you mean call_setup?' }] });
 });
 
-it("leaves the name to a program's own metric", () => {
+it('prefers a custom metric with the same name as an alias', () => {
   const own = { name: 'calls', kind: 'gauge', unit: 'count', help: '' } as const;
   expect(metricsNamed('calls', [...metrics, own])).toEqual([own]);
 });

@@ -1,4 +1,4 @@
-// A participant's registration (node/calls/registering.ts) on a binding that only notes what it is asked.
+// Tests a participant's registration in node/calls with a mock binding.
 
 import { expect, it, vi } from 'vitest';
 import type { Clock } from '../../node/base/clock.ts';
@@ -22,7 +22,7 @@ function begin() {
   return { registering, binding, life, first: registering.register() };
 }
 
-it('is taken back by who leaves before its answer', async () => {
+it('unregisters when the participant leaves before the response', async () => {
   const { registering, binding, life, first } = begin();
   life.abort();
   expect(await first).toBe(false);
@@ -30,7 +30,7 @@ it('is taken back by who leaves before its answer', async () => {
   expect(binding.unregister).toHaveBeenCalledOnce();
 });
 
-it('can be waited for after a failure, until it is back or the life is over', async () => {
+it('can be awaited after a failure, until it recovers or the session ends', async () => {
   const { registering, life } = begin();
   registering.registered(ANSWER);
   expect(registering.recovery()).toBeNull();

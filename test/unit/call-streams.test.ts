@@ -1,5 +1,5 @@
-// The streams of one call (node/calls/streams.ts) on an engine that only notes what it is asked: what is opened, moved,
-// directed and closed as agreements change.
+// Tests the streams of one call (node/calls/streams.ts) with a mock engine: which streams are opened, retargeted,
+// enabled and closed as the negotiated media changes.
 
 import { expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -64,14 +64,14 @@ const agreed = (kind: AgreedStream['kind'], port: number, over: Partial<AgreedSt
   ...over,
 });
 
-it('open when the call does, move and close as agreements change', () => {
+it('open with the call, and move or close on renegotiation', () => {
   const { streams, told } = createLab();
   expect(streams.expectsPackets()).toBe(true);
   expect(streams.agree([agreed('audio', 1), agreed('video', 2)])).toBeNull();
   expect(told()).toEqual([]);
   streams.start(0, () => {});
   expect(told()).toEqual(['audio to 1', 'video to 2', 'audio sends', 'audio hears', 'video sends', 'video hears']);
-  // Those of the audio alone.
+  // Only audio packets are counted.
   expect(streams.packetsReceived()).toBe(3);
   streams.agree([agreed('audio', 3, { isReceiving: false })]);
   expect(told()).toEqual(['video closes', 'audio moves to 3', 'audio sends', 'audio is deaf']);
@@ -81,7 +81,7 @@ it('open when the call does, move and close as agreements change', () => {
   expect(told()).toEqual(['audio says goodbye', 'audio closes']);
 });
 
-it('that do not send move, and are missed, only where what comes in is agreed on by itself', () => {
+it('that do not send are retargeted and monitored only when the incoming direction is negotiated separately', () => {
   const { streams, told } = createLab();
   streams.agree([agreed('audio', 1)]);
   streams.start(0, () => {});
@@ -91,7 +91,7 @@ it('that do not send move, and are missed, only where what comes in is agreed on
   expect(streams.expectsPackets()).toBe(true);
 });
 
-it('that came early count for the answer, and another codec makes them others', () => {
+it('count early media toward the answer, and reopen when the codec changes', () => {
   const { streams, told } = createLab();
   const heard: string[] = [];
   streams.agree([agreed('audio', 1)]);
@@ -103,7 +103,7 @@ it('that came early count for the answer, and another codec makes them others', 
   expect(told()).toEqual(['audio closes', 'audio to 1', 'audio sends', 'audio hears']);
 });
 
-it('are silent when muted or held, and deaf when held', () => {
+it('stop sending when muted or held, and stop receiving when held', () => {
   const { streams, told } = createLab();
   streams.agree([agreed('audio', 1)]);
   streams.start(0, () => {});
@@ -117,7 +117,7 @@ it('are silent when muted or held, and deaf when held', () => {
   expect(told()).toEqual(['audio is silent', 'audio is deaf', 'audio sends', 'audio hears']);
 });
 
-it('press keys only where the peer takes them, and go only where we are invited', () => {
+it('send DTMF only if negotiated, and send media only to allowed targets', () => {
   const { streams, told } = createLab();
   streams.agree([agreed('audio', 1)]);
   streams.start(0, () => {});
@@ -127,12 +127,12 @@ it('press keys only where the peer takes them, and go only where we are invited'
   expect(told()).toContain('audio takes PCMU and keys as 101');
   const elsewhere = { host: '10.0.0.1', port: 9, rtcpPort: null, ssrc: null };
   expect(streams.agree([agreed('audio', 9, { remote: elsewhere })])).toBe('not invited');
-  // Where nothing is sent, nobody has to be asked.
+  // A stream that does not send needs no target check.
   expect(streams.agree([agreed('audio', 9, { remote: elsewhere, isSending: false, dtmfPayloadType: 101 })])).toBeNull();
   expect(told()).toEqual(['audio is silent', 'audio hears']);
 });
 
-it('a peer that holds need not send, and its silence is no gap; one that only ever sends is watched', () => {
+it('expect no packets from a peer that holds the call, but monitor a send-only peer', () => {
   const { streams, told } = createLab();
   streams.agree([agreed('audio', 1)]);
   streams.start(0, () => {});
@@ -146,7 +146,7 @@ it('a peer that holds need not send, and its silence is no gap; one that only ev
   expect(webcast.expectsPackets()).toBe(true);
 });
 
-it('take another codec for what comes in without ending what is sent; content is never missed', () => {
+it('switch the incoming codec without interrupting sending, and never expect content packets', () => {
   const { streams, told } = createLab();
   streams.agree([agreed('audio', 1)]);
   streams.start(0, () => {});
@@ -158,7 +158,7 @@ it('take another codec for what comes in without ending what is sent; content is
   expect([told().at(-1), streams.expectsPackets(), streams.packetsReceived()]).toEqual(['content sends a keyframe', false, 0]);
 });
 
-it('that are new in a running call begin then, not when the call did', () => {
+it('added to a running call start at that time, not at the start of the call', () => {
   const { streams, startsMs } = createLab();
   streams.agree([agreed('audio', 1)]);
   streams.start(5, () => {});

@@ -1,4 +1,4 @@
-// Faults on the callers' side, from a node's hands to the endpoints of a worker, on clocks that are moved by hand.
+// Tests caller-side faults from a node's fault executor to the endpoints of a worker, with manual clocks.
 
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Task } from '../../node/goblin/types.ts';
@@ -31,7 +31,7 @@ it.each([
   [1000, ['relieve', 'by hand']],
   [3000, ['applied 2000', 'relieve', 'healed 3000']],
   [9000, ['applied 2000', 'healed 7000']],
-])('tells each outcome once when it is healed after %i ms', async (afterMs, expected) => {
+])('reports each outcome once when healed after %i ms', async (afterMs, expected) => {
   const { clock, hands, said } = carryOut('impairment', 'bad-wifi');
   await clock.advance(afterMs);
   hands.heal('a', 'by hand');
@@ -43,13 +43,13 @@ it.each([
   ['cut', '10%', 'the scenario has none'],
   ['cut', { groups: 'streams' }, "'streams' is rtp"],
   ['impairment', { groups: 'others', loss: '1%' }, "no group 'others'"],
-])('refuses %s %j', async (type, options, words) => {
+])('rejects %s %j', async (type, options, words) => {
   const { clock, said } = carryOut(type, options);
   await clock.advance(10_000);
   expect(said).toEqual([expect.stringContaining(words)]);
 });
 
-it('meets a share, also of those who come meanwhile, and ends without a word from the node', async () => {
+it('affects a fraction of the endpoints, including new ones, and expires without a message from the node', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const miles: Mile[] = [];

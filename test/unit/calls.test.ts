@@ -1,10 +1,10 @@
-// What participants of conferences do, whatever the protocol (node/calls): told by made-up signalling and media on a
-// clock turned by hand. The stories are the expected behaviour, to be read as such.
+// Tests the protocol-independent behavior of conference participants (node/calls) with mock signaling and media and a
+// manual clock. The transcripts specify the expected behavior.
 
 import { describe, expect, it } from 'vitest';
 import { type CallLab, type CallLabInit, startCallLab } from '../support/call-lab.ts';
 
-/** A lab whose first call was answered after 200 ms, with media open at once. */
+/** Returns a harness whose first call was answered after 200 ms, with media open immediately. */
 async function inCall(init: CallLabInit = {}): Promise<CallLab> {
   const lab = await startCallLab(init);
   await lab.advance(200);
@@ -18,7 +18,7 @@ function answer(lab: CallLab): void {
 }
 
 describe('in a call', () => {
-  it('people do one thing after another', async () => {
+  it('steps run in sequence', async () => {
     const steps = [{ talk: '1s' }, { mute: '2s' }, { hold: '3s' }, { dtmf: '1#' }, { wave: 'hello' }, { leave: true }];
     const lab = await inCall({ behavior: { do: steps } });
     await lab.advance(3000);
@@ -55,7 +55,7 @@ describe('in a call', () => {
     });
   });
 
-  it('the PIN comes first, and keys go one by one where media cannot carry them', async () => {
+  it('the PIN is sent first, digit by digit if media cannot carry DTMF', async () => {
     const lab = await inCall({
       keysInMedia: false,
       behavior: { pin: { digits: '${meeting.passcode}#', after: '1s' }, do: [{ wave: 'in' }] },
@@ -66,11 +66,11 @@ describe('in a call', () => {
       lab.call().agree();
       await lab.advance(240);
     }
-    // Each is held down for a while.
+    // Each digit has a duration.
     expect(lab.story.slice(3)).toEqual(['1200 call 1: key 4', '1450 call 1: key 7', '1700 call 1: key #', '1950 call 1: wave in']);
   });
 
-  it('the PIN goes into the menu that is heard before the answer, where that is said', async () => {
+  it('an early PIN is sent during early media', async () => {
     const lab = await startCallLab({ behavior: { pin: { digits: '47#', after: '1s', early: true }, do: [{ wave: 'in' }] } });
     lab.call().told.early(lab.nowMs(), 0);
     await lab.advance(1500);
@@ -85,7 +85,7 @@ describe('in a call', () => {
     ]);
   });
 
-  it('an early PIN that the answer overtakes is pressed after it', async () => {
+  it('an early PIN is sent after the answer if the answer arrives first', async () => {
     const lab = await startCallLab({ behavior: { pin: { digits: '47#', after: '1s', early: true } } });
     lab.call().told.early(lab.nowMs(), 0);
     await lab.advance(200);
@@ -95,7 +95,7 @@ describe('in a call', () => {
     expect(lab.story.filter((line) => line.includes('press'))).toEqual(['1200 call 1: press 47#']);
   });
 
-  it('who rejoins does not wait for ever until the peer says goodbye too, and tells that it did not', async () => {
+  it('a rejoin does not wait indefinitely for the teardown, and reports that it was not acknowledged', async () => {
     const lab = await inCall({ behavior: { do: [{ talk: '1s' }, { rejoin: '2s' }] } });
     const [first] = lab.calls;
     await lab.advance(4500);
@@ -105,7 +105,7 @@ describe('in a call', () => {
     expect(lab.samples.get('made_call_failed out')).toEqual([0]);
   });
 
-  it('a request that nobody answers holds nobody up for ever, and its late answer starts nothing', async () => {
+  it('an unanswered request times out, and its late response has no effect', async () => {
     const lab = await inCall({ behavior: { do: [{ wave: 'one' }, { talk: '1m' }, { wave: 'two' }], media: { firstPacketWithin: '1h' } } });
     await lab.advance(40_000);
     lab.call().agree();
@@ -115,7 +115,7 @@ describe('in a call', () => {
     expect(lab.story.at(-1)).toBe('100200 call 1: wave two');
   });
 
-  it('something refused within the call is told, and the call goes on', async () => {
+  it('a rejected in-call request is reported, and the call continues', async () => {
     const lab = await inCall({ behavior: { do: [{ wave: 'one' }, { wave: 'two' }] } });
     lab.call().told.refused('wave-refused', 'no arms');
     lab.call().agree();
@@ -123,7 +123,7 @@ describe('in a call', () => {
     expect(lab.samples.get('made_failures wave-refused')).toEqual([1]);
   });
 
-  it('steps begin again with `repeat`, and `rejoin` calls again', async () => {
+  it('`repeat` restarts the steps, and `rejoin` calls again', async () => {
     const lab = await inCall({ behavior: { do: [{ talk: '1s' }, { rejoin: '5s' }], repeat: true } });
     await lab.advance(1000);
     lab.call().told.ended('local', '');
@@ -140,7 +140,7 @@ describe('in a call', () => {
 });
 
 describe('media', () => {
-  it('may open some time after the answer: steps and `joined` wait for that', async () => {
+  it('may open after the answer, and steps and `joined` wait for it', async () => {
     const lab = await startCallLab({ behavior: { joinedWhen: 'media', do: [{ wave: 'in' }] } });
     lab.call().told.answered(lab.nowMs(), 0);
     await lab.advance(300);
@@ -150,7 +150,7 @@ describe('media', () => {
     expect(lab.story.slice(1)).toEqual(['300 call 1: media start', '300 call 1: wave in', '320 joined']);
   });
 
-  it('may come before the answer; the endpoint is in only with that', async () => {
+  it('may arrive before the answer, but the endpoint joins only after the answer', async () => {
     const lab = await startCallLab({ behavior: { joinedWhen: 'media', media: { firstPacketWithin: '1s' } } });
     await lab.advance(300);
     lab.call().told.early(lab.nowMs(), 300);
@@ -170,19 +170,19 @@ describe('media', () => {
     ]);
   });
 
-  it('that never open are silence, counted from the answer', async () => {
+  it('that never opens is reported as silent, measured from the answer', async () => {
     const lab = await startCallLab({ behavior: { media: { firstPacketWithin: '3s' } } });
     await lab.advance(500);
     lab.call().told.answered(lab.nowMs(), 500);
     await lab.advance(3000);
     expect(lab.story.slice(1)).toEqual([
-      '3500 failed media-silent: no packet within 3000 ms; answered, but signalling has not opened the media',
+      '3500 failed media-silent: no packet within 3000 ms; the call was answered, but signaling has not opened the media',
       '3500 call 1: media leave',
       '3500 call 1: hang up',
     ]);
   });
 
-  it('that are not open when the endpoint leaves make the call neither good nor failed', async () => {
+  it('that is not open when the endpoint leaves counts the call as neither successful nor failed', async () => {
     const lab = await startCallLab();
     lab.call().told.answered(lab.nowMs(), 0);
     await lab.advance(3000);
@@ -190,14 +190,14 @@ describe('media', () => {
     expect([lab.samples.get('made_calls_unanswered'), lab.samples.get('made_call_failed out')]).toEqual([[1], undefined]);
   });
 
-  it('that stop are missed, unless nothing is expected', async () => {
+  it('that stops is reported as lost, unless no packets are expected', async () => {
     const lab = await inCall({ behavior: { media: { firstPacketWithin: '1s', silenceMax: '2s' } } });
     const call = lab.call();
     call.received = 50;
     await lab.advance(1000);
     call.isExpecting = false;
     await lab.advance(2000);
-    // A moment before the next look: that is no silence of two seconds.
+    // Packets are expected again just before the next check, which must not count as two seconds of silence.
     await lab.advance(1990);
     call.isExpecting = true;
     await lab.advance(10);
@@ -206,7 +206,7 @@ describe('media', () => {
     expect(lab.story).toContain('7200 failed media-lost: no packet within 2000 ms');
   });
 
-  it('that cannot be agreed on end the call, with one cause', async () => {
+  it('that cannot be negotiated ends the call with one cause', async () => {
     const lab = await startCallLab();
     lab.call().told.answered(lab.nowMs(), 0);
     lab.call().told.useless('no-codec', 'G.729 only');
@@ -227,7 +227,7 @@ describe('media', () => {
 describe('a call that fails', () => {
   const refusal = { side: 'target', cause: 'busy', detail: 'Busy Here' } as const;
 
-  it('ends the life, or is made again: later each time, and not before the target allows', async () => {
+  it('ends the session, or is retried with backoff and not before Retry-After', async () => {
     const lab = await startCallLab({ behavior: { redial: { attempts: 2, wait: '1s', factor: 3 } } });
     for (const retryAfterMs of [null, 7000, null]) {
       lab.call().told.failed({ ...refusal, retryAfterMs });
@@ -244,7 +244,7 @@ describe('a call that fails', () => {
     ]);
   });
 
-  it('has all its attempts again after a call that went as planned', async () => {
+  it('gets all its attempts back after a successful call', async () => {
     const lab = await startCallLab({ behavior: { redial: { attempts: 1, wait: '1s' }, do: [{ rejoin: '1s' }] } });
     for (let round = 0; round < 2; round++) {
       lab.call().told.failed({ ...refusal, retryAfterMs: null });
@@ -256,7 +256,7 @@ describe('a call that fails', () => {
     expect(lab.calls).toHaveLength(5);
   });
 
-  it('is told as a session that was lost, and one that is hung up as over', async () => {
+  it('is reported as a lost session, and a local hang-up as a finished one', async () => {
     const lab = await startCallLab({ behavior: { joinedWhen: 'answered', redial: { wait: '1s' } } });
     const answer = (): void => {
       lab.call().told.answered(lab.nowMs(), 5);
@@ -270,7 +270,7 @@ describe('a call that fails', () => {
     expect(lab.sessions).toEqual(['up', 'lost', 'up', 'over']);
   });
 
-  it('because nobody answers is taken back', async () => {
+  it('with an answer timeout is canceled', async () => {
     const lab = await startCallLab({ behavior: { answerTimeout: '9s' } });
     lab.call().told.ringing(40);
     await lab.advance(9000);
@@ -296,14 +296,14 @@ describe('a call that fails', () => {
     expect(lab.story[3]).toBe(`200 ${told}`);
   });
 
-  it('was never made when the signalling cannot be opened', async () => {
+  it('is never placed when the signaling cannot be opened', async () => {
     const lab = await startCallLab({ openError: Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }) });
     expect(lab.story).toEqual(['0 failed connect-refused: refused', '0 close', '0 gone']);
   });
 });
 
-describe('who waits for calls', () => {
-  it('rings, answers after a while, is busy meanwhile, and takes the next one', async () => {
+describe('a callee', () => {
+  it('rings, answers after a delay, is busy during the call, and accepts the next one', async () => {
     const lab = await startCallLab({ isCalling: false, behavior: { answer: { after: '2s' } } });
     const first = lab.ring();
     await lab.advance(1000);
@@ -323,11 +323,11 @@ describe('who waits for calls', () => {
       '2000 call 1: media close',
       '2000 call 3: ring',
     ]);
-    // Only who calls waits for an answer, and that the caller hangs up is what a callee expects.
+    // Setup time is recorded only for callers, and a remote hang-up is normal for a callee.
     expect([lab.samples.get('made_call_setup'), lab.samples.get('made_call_failed in')]).toEqual([undefined, [0]]);
   });
 
-  it('does not answer who has given up', async () => {
+  it('does not answer a canceled call', async () => {
     const lab = await startCallLab({ isCalling: false, behavior: { answer: { after: '2s', ring: false } } });
     lab.ring().told.failed({ side: 'target', cause: 'cancelled', detail: '', retryAfterMs: null });
     await lab.advance(5000);
@@ -335,8 +335,8 @@ describe('who waits for calls', () => {
   });
 });
 
-describe('who leaves', () => {
-  it('hangs up, then ends the registration; the first call was due when that stood', async () => {
+describe('a participant that leaves', () => {
+  it('hangs up and then unregisters; its first call is due once it is registered', async () => {
     const lab = await inCall({ registrar: 'polite' });
     await lab.leave();
     lab.call().told.ended('local', '');
@@ -355,21 +355,21 @@ describe('who leaves', () => {
     ]);
   });
 
-  it('does not wait for a silent peer and a silent registrar longer than the grace allows', async () => {
+  it('waits no longer than the graceful stop for an unresponsive peer and registrar', async () => {
     const lab = await inCall({ registrar: 'silent', graceMs: 1000 });
     await lab.leave();
     await lab.advance(1000);
     expect(lab.story.filter((line) => /unregister|gone/.test(line))).toEqual(['800 unregister', '1100 gone']);
   });
 
-  it('goes at once when told so', async () => {
+  it('stops immediately on request', async () => {
     const lab = await inCall({ registrar: 'silent' });
     await lab.leave('now');
     expect(lab.story.slice(-2)).toEqual(['200 close', '200 gone']);
   });
 });
 
-it('who leaves while it rings does not know how the call would have gone', async () => {
+it('a call that is still ringing when the caller leaves has no outcome', async () => {
   const lab = await startCallLab();
   await lab.advance(1000);
   await lab.leave();
@@ -379,8 +379,8 @@ it('who leaves while it rings does not know how the call would have gone', async
   expect(lab.samples.has('made_call_failed out')).toBe(false);
 });
 
-describe('a call that nobody took', () => {
-  it('is not failed for a phone that stops ringing', async () => {
+describe('an unanswered call', () => {
+  it('is not a failure for a callee when it is withdrawn', async () => {
     const lab = await startCallLab({ isCalling: false });
     lab.ring().told.withdrawn();
     expect(lab.story.join()).not.toContain('failed');
@@ -389,7 +389,7 @@ describe('a call that nobody took', () => {
 
   it.each([
     ['rings', true, undefined],
-    ['is dead silent', false, [1]],
+    ['gets no response', false, [1]],
   ])('when its caller leaves while it %s', async (_, isRinging, failed) => {
     const lab = await startCallLab();
     for (const at of [10, 500]) if (isRinging) lab.call().told.ringing(at);

@@ -1,5 +1,5 @@
-// The pure parts of starting and steering from the page: how a run was started and is started again, factors group by
-// group, orders of a button, and machines as words and as a form.
+// Tests the pure logic of starting and controlling runs from the console page: start records and reruns, per-group
+// scale factors, the commands that buttons send, and the conversion between `--on` values and the form.
 
 import { mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,18 +18,18 @@ const record = (verb: StartedRecord['verb'], all: readonly string[], nodes = 3):
   const folder = mkdtempSync(join(tmpdir(), 'quilt-started-'));
   keepStarted(folder, verb, 'mine.yaml', all, { nodes: verb === 'run' ? nodes : 0, variables: { key: 'secret' } });
   const kept = readStarted(folder);
-  expect(statSync(join(folder, 'started.json')).mode & 0o077, 'variables may be secrets').toBe(0);
+  expect(statSync(join(folder, 'started.json')).mode & 0o077, 'variables may contain secrets').toBe(0);
   rmSync(folder, { recursive: true });
-  if (kept === null) throw new Error('it was not kept');
+  if (kept === null) throw new Error('the start record was not written');
   return kept;
 };
 
-describe('a run once more', () => {
+describe('a rerun', () => {
   it.each<[StartedRecord['verb'], string[], string[], string[]]>([
     ['run', ['mine.yaml', '-n', '3', '--quiet'], ['run', 'mine.yaml', '-n', '3'], []],
     ['run', ['-n5', 'mine.yaml', '--json'], ['run', '-n5', 'mine.yaml'], []],
     ['run', ['mine.yaml', '--nodes=2', '--console'], ['run', 'mine.yaml', '--nodes=2'], []],
-    // The environment said how many.
+    // The node count came from the environment.
     ['run', ['mine.yaml'], ['run', 'mine.yaml', '-n', '3'], []],
     [
       'run',
@@ -55,7 +55,7 @@ describe('a run once more', () => {
     expect(wordsBeyondForm(kept)).toEqual(beyond);
   });
 
-  it('is shown as a line that a shell takes word for word', () => {
+  it('is shown as a correctly quoted shell command', () => {
     expect(words('scale', '*', "it's", '$HOME', 'a b', 'x=1')).toBe(`scale '*' 'it'\\''s' '$HOME' 'a b' x=1`);
   });
 });
@@ -63,7 +63,7 @@ describe('a run once more', () => {
 describe('factors', () => {
   const at = (group: string, factor: number, atMs: number) => ({ group, factor, atMs });
 
-  it('follow from the orders, by their moment', () => {
+  it('are derived from the commands in time order', () => {
     const scales = [at('*', 2, 10), at('a', 0.5, 30), at('a', 0, 40), at('b', 3, 5)];
     expect(factorsOf(['a', 'b', 'c'], scales)).toEqual([
       { group: 'a', factor: 0, resumeFactor: 0.5 },
@@ -74,20 +74,20 @@ describe('factors', () => {
     expect(factorsOf(['a'], [at('*', 0, 1)])).toEqual([{ group: 'a', factor: 0, resumeFactor: 1 }]);
   });
 
-  it('of all are one where they are the same, and one order then', () => {
+  it('that are equal for all groups are shown as one and changed with one command', () => {
     const same = factorsOf(['a', 'b'], [at('*', 0.5, 1)]);
     expect([factorOf(same, ALL), isPaused(same, ALL)]).toEqual([0.5, false]);
     expect(ordersTo(same, ALL, ({ factor }) => factor * 1.1)).toEqual([{ order: 'scale', group: '*', factor: 0.55 }]);
     expect(ordersTo(same, 'b', () => 0)).toEqual([{ order: 'scale', group: 'b', factor: 0 }]);
   });
 
-  it('that differ stay different: over a pause of all, and back', () => {
+  it('that differ are preserved across a global pause and resume', () => {
     const scales = [at('*', 0.5, 1), at('a', 3, 2)];
     const before = factorsOf(['a', 'b'], scales);
     expect(factorOf(before, ALL)).toBe(null);
     const pause = ordersTo(before, ALL, () => 0);
     const paused = factorsOf(['a', 'b'], [...scales, ...pause.map(({ group, factor }) => at(group, factor, 3))]);
-    expect(pause.reduce<readonly GroupFactor[]>(afterOrder, before), 'what the page shows until then').toEqual(paused);
+    expect(pause.reduce<readonly GroupFactor[]>(afterOrder, before), "the page's optimistic state").toEqual(paused);
     expect([isPaused(paused, ALL), isPaused(paused, 'a'), factorOf(paused, ALL)]).toEqual([true, true, 0]);
     const orders = ordersTo(paused, ALL, ({ resumeFactor }) => resumeFactor);
     expect(orders.map(({ group, factor }) => [group, factor])).toEqual([
@@ -96,7 +96,7 @@ describe('factors', () => {
     ]);
   });
 
-  it('stay within their bounds, and no group is no order', () => {
+  it('are clamped to their limits, and no command is sent without groups', () => {
     expect(ordersTo(factorsOf(['a'], []), ALL, () => 1000)).toMatchObject([{ factor: 100 }]);
     expect(ordersTo(factorsOf(['a'], []), ALL, () => -1)).toMatchObject([{ factor: 0 }]);
     expect(ordersTo([], ALL, () => 1)).toEqual([]);
@@ -104,15 +104,15 @@ describe('factors', () => {
   });
 });
 
-describe('machines of the form', () => {
+describe('instances in the form', () => {
   it.each(['aws:us-east-1:c7i.large=10', 'gce:europe-west1/europe-west1-b:e2-standard-4,e2-standard-2=5@spot+', 'local:eu:c1=1@spot'])(
-    'are the words of --on: %s',
+    'round-trip as --on values: %s',
     (word) => {
       expect(onWord(placementOf(word))).toBe(word);
     },
   );
 
-  it('and back: what was asked for is what the form shows', () => {
+  it('round-trip from a request through the form', () => {
     const word = fc.stringMatching(/^[a-z][a-z0-9-]{0,8}$/);
     const placement = fc
       .tuple(word, word, word, fc.integer({ min: 1, max: 99 }))
@@ -134,7 +134,7 @@ describe('machines of the form', () => {
     expect(requestOf(machinesOf(undefined))).toBe(undefined);
   });
 
-  it('that are still being written are none', () => {
+  it('that are incomplete are omitted', () => {
     const half = {
       ...nowhereElse,
       where: 'on' as const,
@@ -153,7 +153,7 @@ it.each<[number, readonly string[], number | undefined, boolean]>([
   [5, [], 4.99, false],
   [5, [], 5, true],
   [5, [], 6, true],
-])('a launch of %d USD, %j not known, with %s agreed to', (totalUsd, missing, agreedUsd, isAgreed) => {
+])('a launch of %d USD, with unknown costs %j and %s confirmed', (totalUsd, missing, agreedUsd, isAgreed) => {
   const cost: CostView = { vendors: [], totalUsd, worstUsd: totalUsd, usdPerHour: 0, runMs: 0, missing, notes: [], lines: [] };
   expect(disagreement(cost, agreedUsd)?.code ?? null).toBe(isAgreed ? null : 'QUILT_COST_AGREE');
 });

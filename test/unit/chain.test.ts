@@ -1,4 +1,4 @@
-// The chain of decisions: who coordinates, which decisions count, and what follows from them.
+// Tests the decision chain: who coordinates, which decisions count, and the state derived from them.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -47,7 +47,7 @@ describe('the coordinator', () => {
     expect(chainIn(factsOf(scribe.entries)).coordinator).toMatchObject({ node: 'a', term: 2 });
   });
 
-  it('needs votes of voters: others, and second votes of one voter in a term, do not count', () => {
+  it('needs votes from voters, and ignores non-voters and second votes in a term', () => {
     const { scribe, roster } = sealedSwarm();
     scribe.elect(2, 'b', ['b', 'c', 'x', 'y'], roster);
     expect(chainIn(factsOf(scribe.entries)).coordinator?.node).toBe('a');
@@ -58,7 +58,7 @@ describe('the coordinator', () => {
     expect(chainIn(factsOf(scribe.entries)).coordinator?.node).toBe('b');
   });
 
-  it('is the one of the highest term that a majority backs, not of the highest term claimed', () => {
+  it('is the node of the highest term that a majority backs, not of the highest term claimed', () => {
     const { scribe, roster } = sealedSwarm();
     scribe.elect(2, 'b', ['b', 'd', 'e'], roster);
     scribe.elect(9, 'c', ['c'], roster);
@@ -77,7 +77,7 @@ describe('the committee', () => {
     expect(chainIn(factsOf(scribe.entries)).coordinator?.node).toBe(elected);
   });
 
-  it('is not taken over by a former coordinator that goes on deciding in its old term', () => {
+  it('cannot be taken over by a former coordinator that keeps deciding in its old term', () => {
     const { scribe, roster } = sealedSwarm();
     scribe.elect(2, 'b', ['b', 'c', 'd'], roster);
     scribe.elect(3, 'c', ['c', 'd', 'e'], roster);
@@ -93,7 +93,7 @@ describe('the committee', () => {
     expect(chainIn(factsOf(scribe.entries)).coordinator).toMatchObject({ node: 'c', term: 3 });
   });
 
-  it('is not changed by a node that nobody elected', () => {
+  it('cannot be changed by an unelected node', () => {
     const { scribe, roster } = sealedSwarm();
     for (const term of [1, 8]) scribe.elect(term + 1, 'e', ['e'], scribe.committee('e', term, roster, ['e']));
     const { coordinator, chain } = chainIn(factsOf(scribe.entries));
@@ -113,7 +113,7 @@ describe('the chain', () => {
     expect([...(chain?.down ?? [])]).toEqual(['a']);
   });
 
-  it('leaves out what a deposed coordinator decided and its successor never heard of, whenever it arrives', () => {
+  it("excludes a deposed coordinator's decisions that its successor did not have, whenever they arrive", () => {
     const { scribe, roster } = sealedSwarm();
     const orphaned = scribe.phase('a', 1, roster, { phase: 'running' });
     scribe.elect(2, 'b', ['b', 'c', 'd'], roster);
@@ -124,7 +124,7 @@ describe('the chain', () => {
     expect(chain?.decisions).not.toContain(late);
   });
 
-  it('does not count a successor, or is unknown, while a part of it has not arrived', () => {
+  it('ignores a successor, or is unknown, while an entry is missing', () => {
     const { scribe, roster } = sealedSwarm();
     const running = scribe.phase('a', 1, roster, { phase: 'running' });
     scribe.elect(2, 'b', ['b', 'c', 'd'], running);
@@ -134,7 +134,7 @@ describe('the chain', () => {
     expect(chainIn(factsOf(scribe.entries)).chain?.phase).toBe('running');
   });
 
-  it('survives references in a circle', () => {
+  it('tolerates cyclic references', () => {
     const { scribe } = sealedSwarm();
     const first = scribe.phase('a', 1, null, { phase: 'running' });
     const facts = factsOf(scribe.entries);
@@ -142,7 +142,7 @@ describe('the chain', () => {
     expect(chainIn(facts).chain).toBeNull();
   });
 
-  it('carries why the run ended, and with which exit', () => {
+  it('records the end reason and the exit code', () => {
     const { scribe, roster } = sealedSwarm();
     const draining = scribe.phase('a', 1, roster, { phase: 'draining', reason: 'wall-limit', message: 'late' });
     scribe.phase('a', 1, draining, { phase: 'sealed', exit: 'budgetReached' });
@@ -150,7 +150,7 @@ describe('the chain', () => {
     expect(chain).toMatchObject({ phase: 'sealed', endReason: 'wall-limit', exit: 'budgetReached' });
   });
 
-  it('lets a node that was down return by a later roster', () => {
+  it('lets a later roster readmit a node that was down', () => {
     const { scribe, roster } = sealedSwarm();
     const down = scribe.down('a', 1, roster, 'd');
     scribe.roster('a', 1, down, null, ['d']);
@@ -161,7 +161,7 @@ describe('the chain', () => {
 describe('the assignment', () => {
   const plan = planOf(Array.from({ length: 12 }, (_, id) => shardOf(id, { costMillicores: 100, startMs: id * 1000 })));
 
-  /** Nodes lost and returning, as the draws say, each by a decision of its own. */
+  /** Builds a log in which nodes are lost and return as `turns` specifies, one decision each. */
   function history(turns: readonly { node: number; back: boolean }[]): Scribe {
     const { scribe, roster } = sealedSwarm();
     let last: Entry = roster;
@@ -178,11 +178,11 @@ describe('the assignment', () => {
   const turns = fc.array(fc.record({ node: fc.integer({ min: 1, max: 4 }), back: fc.boolean() }), { maxLength: 12 });
   const policies: fc.Arbitrary<NodeLossPolicy> = fc.constantFrom({ kind: 'reassign' }, { kind: 'tolerate', percent: 50 }, { kind: 'fail' });
 
-  it('computed decision by decision is the one computed at once, also after decisions were voided', () => {
+  it('is the same when computed incrementally or in one pass, even after decisions are discarded', () => {
     fc.assert(
       fc.property(turns, policies, fc.nat(12), (draws, policy, kept) => {
         const whole = chainIn(factsOf(history(draws).entries)).chain;
-        if (whole === null) throw new Error('the history is complete');
+        if (whole === null) throw new Error('expected a complete chain');
         const { assignment } = assignmentOf(plan, whole, policy, null);
         let fold: AssignmentFold | null = null;
         for (let length = 1; length <= whole.length; length++) {
@@ -196,13 +196,13 @@ describe('the assignment', () => {
     );
   });
 
-  it('remembers whose each epoch of a shard was', () => {
+  it('records the owner of each epoch of a shard', () => {
     const scribe = history([
       { node: 1, back: false },
       { node: 2, back: false },
     ]);
     const chain = chainIn(factsOf(scribe.entries)).chain;
-    if (chain === null) throw new Error('the history is complete');
+    if (chain === null) throw new Error('expected a complete chain');
     const before = assignmentOf(plan, { ...chain, decisions: chain.decisions.slice(0, 3) }, { kind: 'reassign' }, null).assignment;
     const { assignment, holders } = assignmentOf(plan, chain, { kind: 'reassign' }, null);
     for (const { id } of plan.shards) {
@@ -212,14 +212,14 @@ describe('the assignment', () => {
   });
 
   it.each([
-    ['before load has started everything is placed again', false],
-    ['once load runs the shards stay without owner', true],
+    ['before load starts, all shards are reassigned', false],
+    ['after load starts, its shards stay unassigned', true],
   ])('a node lost under a tolerating policy: %s', (_, started) => {
     const { scribe, roster } = sealedSwarm();
     const last = started ? scribe.phase('a', 1, roster, {}) : roster;
     scribe.down('a', 1, last, 'b');
     const chain = chainIn(factsOf(scribe.entries)).chain;
-    if (chain === null) throw new Error('the history is complete');
+    if (chain === null) throw new Error('expected a complete chain');
     const { assignment } = assignmentOf(plan, chain, { kind: 'tolerate', percent: 30 }, null);
     const whole = assignmentOf(plan, { ...chain, decisions: chain.decisions.slice(0, 3) }, { kind: 'reassign' }, null).assignment;
     const lost = whole?.owners.flatMap((owner, shard) => (owner === 'b' ? [shard] : [])) ?? [];

@@ -1,5 +1,5 @@
-// The RAS client against the target's gatekeeper, and against messages that only other gatekeepers send. The relay of routed
-// calls runs on loopback.
+// Tests the RAS client against the target's gatekeeper, and against messages that only other gatekeepers send. The
+// relay for routed calls runs on loopback.
 
 import { createHash, createHmac } from 'node:crypto';
 import { once } from 'node:events';
@@ -31,7 +31,7 @@ const confirm = (more: Partial<RasBody<'registrationConfirm'>> = {}) => ({
 });
 
 describe('a registration', () => {
-  it('keeps the time to live that it was given, however long it has asked for', async () => {
+  it('uses the granted time to live, regardless of the requested one', async () => {
     const { hear } = await lab.terminal('ann', { timeToLiveS: 2 ** 32 });
     for (const terms of [{ timeToLive: 4 }, {}]) {
       await hear(confirm(terms));
@@ -40,7 +40,7 @@ describe('a registration', () => {
     expect(lab.all('registrationRequest')).toHaveLength(3);
   });
 
-  it('is discovered, renewed lightly and ended', async () => {
+  it('discovers the gatekeeper, renews with keep-alives and unregisters', async () => {
     const gatekeeper = await lab.gatekeeper();
     const { client, events } = await lab.terminal('ann', { isDiscovering: true });
     expect(events).toMatchObject([
@@ -56,7 +56,7 @@ describe('a registration', () => {
     expect([...lab.sockets.keys()]).toEqual([RAS_PORT]);
   });
 
-  it('is made in full when a renewal or a call finds the gatekeeper started anew', async () => {
+  it('is repeated in full when a renewal or a call finds that the gatekeeper has restarted', async () => {
     const first = await lab.gatekeeper();
     const [ann, bob] = [await lab.terminal('ann'), await lab.terminal('bob')];
     await first.close();
@@ -67,7 +67,7 @@ describe('a registration', () => {
     expect([second.gauges().registrations, ...lab.counts]).toEqual([2, 'registration-lost', 'registration-lost']);
   });
 
-  it('is made again at once when the gatekeeper asks for that, but not in a loop', async () => {
+  it('is repeated immediately when the gatekeeper requests it, but not in a loop', async () => {
     const { client, hear } = await lab.terminal('ann');
     const again = { unregistrationRequest: { requestSeqNum: 1, callSignalAddress: [], reason: { reregistrationRequired: null } } };
     await hear(confirm());
@@ -82,7 +82,7 @@ describe('a registration', () => {
   it.each([
     ['resourceUnavailable', 1],
     ['securityDenial', 2],
-  ])('that was good fails for now, not for good, when its renewal gets %s', async (reason, times) => {
+  ])('fails transiently, not permanently, when its renewal gets %s', async (reason, times) => {
     const { client, events, hear } = await lab.terminal('ann');
     await hear(confirm());
     client.refresh();
@@ -90,7 +90,7 @@ describe('a registration', () => {
     expect(events.at(-1)).toMatchObject({ kind: 'failed', isPassing: true, ...saying(reason) });
   });
 
-  it('ends after the answers to its last call, and tells of one that stays away', async () => {
+  it('ends after the responses for its last call, and reports a missing one', async () => {
     await lab.gatekeeper();
     const { client, events, call } = await lab.terminal('ann');
     const { admission } = await call('room');
@@ -104,7 +104,7 @@ describe('a registration', () => {
     expect(events.slice(-3)).toMatchObject([{ request: 'BRQ' }, { request: 'URQ' }, { request: 'DRQ', responseMs: null }]);
   });
 
-  it('is asked for three times, fails with the call that waited, and can be tried again', async () => {
+  it('is attempted three times, fails together with a waiting call, and can be retried', async () => {
     const { client, events, call } = await lab.terminal('ann');
     const { told } = await call('room');
     await lab.clock.turn(3_000);
@@ -116,7 +116,7 @@ describe('a registration', () => {
     expect(client.state()).toBe('registered');
   });
 
-  it('waits while it is said to be in progress, but not for ever', async () => {
+  it('waits a limited time on RequestInProgress', async () => {
     const { client, hear } = await lab.terminal('ann');
     const seen = [];
     for (let round = 0; round < 3; round++) {
@@ -127,7 +127,7 @@ describe('a registration', () => {
     expect(seen).toEqual(['registering 1', 'registering 1', 'failed 3']);
   });
 
-  it('ignores and counts what is not the answer', async () => {
+  it('ignores and counts unrelated messages', async () => {
     const { client, events, hear } = await lab.terminal('ann');
     lab.carry(Uint8Array.of(0x10), RAS_PORT, client.link.port);
     await hear(confirm({ requestSeqNum: 7 }));
@@ -138,7 +138,7 @@ describe('a registration', () => {
     expect(events).toMatchObject([saying('came from 127.0.0.1:1718')]);
   });
 
-  it('discovers when told to, and goes nowhere uninvited', async () => {
+  it('runs discovery when required, and rejects an address outside the targets', async () => {
     const { events, hear } = await lab.terminal('ann');
     await hear({ registrationReject: { ...opening(), rejectReason: { discoveryRequired: null } } });
     const { requestSeqNum } = lab.last('gatekeeperRequest');
@@ -146,7 +146,7 @@ describe('a registration', () => {
     expect(events.at(-1)).toMatchObject({ cause: 'redirect-refused', isPassing: false });
   });
 
-  it("is refused for an alias in use, another's host, and in a full zone", async () => {
+  it("is rejected for a duplicate alias, another host's address, and a full zone", async () => {
     await lab.gatekeeper({ registrationsMax: 1 });
     await lab.terminal('ann');
     expect((await lab.terminal('ann')).events).toMatchObject([saying('duplicateAlias')]);
@@ -154,7 +154,7 @@ describe('a registration', () => {
     expect((await lab.terminal('bob')).events).toMatchObject([{ cause: 'unavailable', isPassing: true }]);
   });
 
-  it('runs out with its calls when renewals are lost', async () => {
+  it('expires with its calls when renewals are lost', async () => {
     const gatekeeper = await lab.gatekeeper();
     const { events, call } = await lab.terminal('ann', { timeToLiveS: 2 });
     const { told } = await call('room');
@@ -165,7 +165,7 @@ describe('a registration', () => {
     expect(gatekeeper.gauges()).toEqual({ registrations: 0, calls: 0, bitsPerSecond: 0 });
   });
 
-  it('is taken back although its confirm never came', async () => {
+  it('is unregistered even if its confirmation was lost', async () => {
     const gatekeeper = await lab.gatekeeper();
     lab.isLost = (message) => message.registrationConfirm !== undefined;
     (await lab.terminal('ann')).client.unregister();
@@ -173,14 +173,14 @@ describe('a registration', () => {
     expect(gatekeeper.gauges().registrations).toBe(0);
   });
 
-  it("without a socket is the generator's failure", async () => {
+  it('is a generator failure when no socket can be opened', async () => {
     vi.spyOn(lab.network, 'open').mockRejectedValue(Object.assign(new Error('too many'), { code: 'EMFILE' }));
     expect((await lab.terminal('ann')).events).toMatchObject([{ side: 'generator', cause: 'sockets-exhausted' }]);
   });
 });
 
 describe('an admission', () => {
-  it('leads to a registered terminal, counts once for both, and goes with a DRQ or a cut', async () => {
+  it('resolves to a registered terminal, counts once for both sides, and is released by a DRQ or a cut', async () => {
     const gatekeeper = await lab.gatekeeper({ callsMax: 1 });
     const [ann, bob] = [await lab.terminal('ann'), await lab.terminal('bob')];
     const out = await ann.call('bob');
@@ -197,7 +197,7 @@ describe('an admission', () => {
     expect(gatekeeper.gauges()).toEqual({ registrations: 2, calls: 0, bitsPerSecond: 0 });
   });
 
-  it('gets the bandwidth that is left, and more when there is more', async () => {
+  it('gets the remaining bandwidth, and more when it becomes available', async () => {
     await lab.gatekeeper({ bitsPerSecondMax: 1_000_000 });
     const { call } = await lab.terminal('ann');
     const [first, second, third] = [await call('room'), await call('room'), await call('room')];
@@ -210,7 +210,7 @@ describe('an admission', () => {
     expect(second.told).toMatchObject([{ bitsPerSecond: 116_000 }, 116_000, 400_000]);
   });
 
-  it('is given back if it comes too late or leads where we are not invited', async () => {
+  it('is released if it arrives too late or points outside the targets', async () => {
     const gatekeeper = await lab.gatekeeper({ bridgePort: BARRED_PORT });
     const { call } = await lab.terminal('ann');
     expect((await call('room')).told).toMatchObject([{ cause: 'redirect-refused' }]);
@@ -222,7 +222,7 @@ describe('an admission', () => {
     expect([late.told, gatekeeper.gauges().calls]).toEqual([[], 0]);
   });
 
-  it('takes rewritten aliases, and passes on no more than fit a message', async () => {
+  it('accepts rewritten aliases, and limits them to what fits in a message', async () => {
     const { call, hear } = await lab.terminal('ann');
     await hear(confirm());
     const { told } = await call('', { peerAliases: Array(100).fill({ kind: 'name', text: 'room' }) });
@@ -233,7 +233,7 @@ describe('an admission', () => {
     expect(told).toMatchObject([{ peerAliases: Array(16).fill({ kind: 'digits', text: '7' }) }]);
   });
 
-  it('lasts as long as it is reported', async () => {
+  it('stays valid while IRRs report it', async () => {
     const gatekeeper = await lab.gatekeeper();
     await (await lab.terminal('ann', { timeToLiveS: 600 })).call('room');
     await lab.clock.turn(500_000);
@@ -243,7 +243,7 @@ describe('an admission', () => {
     expect(gatekeeper.gauges()).toMatchObject({ registrations: 1, calls: 0 });
   });
 
-  it('needs no message when it was granted beforehand', async () => {
+  it('needs no ARQ when it is pre-granted', async () => {
     const { call, hear } = await lab.terminal('ann');
     const grants = { makeCall: true, useGKCallSignalAddressToMakeCall: true, answerCall: false, useGKCallSignalAddressToAnswer: false };
     await hear(confirm({ callSignalAddress: [at(1721)], preGrantedARQ: { ...grants, totalBandwidthRestriction: 2_560 } }));
@@ -254,7 +254,7 @@ describe('an admission', () => {
     expect(lab.packets.slice(2)).toMatchObject([{ message: { admissionRequest: { answerCall: true } } }]);
   });
 
-  it('is asked about, narrowed and dropped by the gatekeeper', async () => {
+  it('handles IRQ, BRQ and DRQ from the gatekeeper', async () => {
     await lab.gatekeeper();
     const { call, hear } = await lab.terminal('ann');
     const { told } = await call('room');
@@ -274,7 +274,7 @@ describe('an admission', () => {
 });
 
 describe('a password', () => {
-  it('signs as H.235.1 says: the user first, then the endpoint identifier', async () => {
+  it('signs according to H.235.1, with the user name first and the endpoint identifier later', async () => {
     await lab.gatekeeper(auth);
     await (await lab.terminal('ann', { auth, isDiscovering: true })).call('room');
     const bodies = [lab.last('registrationRequest'), lab.last('admissionRequest'), lab.last('admissionConfirm')];
@@ -293,12 +293,12 @@ describe('a password', () => {
     ['securityIntegrityFailed', { auth: { ...auth, password: 'other' } }, 0],
     ['securityWrongGeneralID', { auth, gatekeeperId: 'other' }, 0],
     ['securityWrongSyncTime', { auth }, 3_600_000],
-  ])('is refused with %s', async (reason, init, skewMs) => {
+  ])('is rejected with %s', async (reason, init, skewMs) => {
     await lab.gatekeeper({ password: auth.password, wallMs: () => lab.wallMs() + skewMs });
     expect((await lab.terminal('ann', init)).events).toMatchObject([{ cause: 'auth-rejected', isPassing: false, ...saying(reason) }]);
   });
 
-  it('tells a retransmission from a replay', async () => {
+  it('distinguishes a retransmission from a replay', async () => {
     await lab.gatekeeper(auth);
     lab.isLost = () => lab.packets.length === 2;
     const { client } = await lab.terminal('ann', { auth });
@@ -307,7 +307,7 @@ describe('a password', () => {
     expect([...lab.gatekeeperCounts, client.state()]).toEqual(['RRQ', 'RRQ', 'securityReplay', 'RRQ', 'registered']);
   });
 
-  it('keeps out a confirm that is signed with another', async () => {
+  it('rejects a confirmation signed with a different password', async () => {
     const { events, hear } = await lab.terminal('ann', { auth });
     await hear(confirm(), new Signer({ password: 'other', senderId: 'x', wallMs: lab.wallMs }));
     await lab.clock.turn(3_000);

@@ -1,5 +1,5 @@
-// Whole calls of the H.323 stack: every pair of procedures, the order of messages, peers of other habits, bad peers,
-// and real sockets with a gatekeeper. After each test nothing may be left of a call.
+// Tests complete calls with the H.323 stack: every combination of procedures, message order, interoperability quirks,
+// misbehaving peers, and real sockets with a gatekeeper. After each test, no call state may remain.
 
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fromTransport, parseAlias, toTransport } from '../../node/h323/addresses.ts';
@@ -34,7 +34,7 @@ const facility = (fields: Omit<Facility, 'protocolIdentifier'>) =>
 const forwardTo = (to: typeof CALLEE) => facility({ reason: { callForwarded: null }, alternativeAddress: toTransport(to) });
 const ALL_CHANNELS = ['audio receive', 'audio send', 'video receive', 'video send'];
 
-/** Both have their channels, H.245 works, and no timer is left to end it. */
+/** Asserts that both sides have their channels, H.245 works, and no pending timer ends the call. */
 async function expectWorking(out: Watched): Promise<void> {
   await lab.clock.turn(200_000);
   for (const side of [out, taken()]) side.call.roundTrip();
@@ -49,22 +49,25 @@ async function expectWorking(out: Watched): Promise<void> {
 describe('procedures', () => {
   const all = ['slow', 'fast'].flatMap((start) => ['', ' tunnel', ' early', ' tunnel early'].map((rest) => start + rest));
 
-  it.each(all.flatMap((caller) => all.map((callee) => [caller, callee])))('%s calls %s, which rings for long', async (caller, callee) => {
-    await lab.callee(callee, (call) => call.ring());
-    const out = await lab.call(caller);
-    await lab.clock.turn(60_000);
-    taken().call.answer();
-    await expectWorking(out);
-    out.call.sendInput('1');
-    out.call.hangUp();
-    await lab.clock.turn(10);
-    expect(storyOf(out)).toEqual(['proceeding', 'alerting', 'connected', 'opened', 'ended']);
-    expect(taken().events.slice(-2)).toMatchObject([{ digits: '1' }, { kind: 'ended', by: 'remote' }]);
-    expect(lab.tcp.dialled).toHaveLength(caller.includes('tunnel') && callee.includes('tunnel') ? 1 : 2);
-    expect([...lab.counts, ...lab.tcp.pipes]).toEqual([]);
-  });
+  it.each(all.flatMap((caller) => all.map((callee) => [caller, callee])))(
+    '%s calls %s, which rings for a long time',
+    async (caller, callee) => {
+      await lab.callee(callee, (call) => call.ring());
+      const out = await lab.call(caller);
+      await lab.clock.turn(60_000);
+      taken().call.answer();
+      await expectWorking(out);
+      out.call.sendInput('1');
+      out.call.hangUp();
+      await lab.clock.turn(10);
+      expect(storyOf(out)).toEqual(['proceeding', 'alerting', 'connected', 'opened', 'ended']);
+      expect(taken().events.slice(-2)).toMatchObject([{ digits: '1' }, { kind: 'ended', by: 'remote' }]);
+      expect(lab.tcp.dialled).toHaveLength(caller.includes('tunnel') && callee.includes('tunnel') ? 1 : 2);
+      expect([...lab.counts, ...lab.tcp.pipes]).toEqual([]);
+    },
+  );
 
-  it('say what real peers say, in their order, with one write a turn', async () => {
+  it('send the same messages as real peers, in the same order, with one write per turn', async () => {
     lab.hasPictures = false;
     await lab.callee('fast tunnel');
     const transcripts: Record<string, string[]> = {};
@@ -110,7 +113,7 @@ describe('procedures', () => {
     `);
   });
 
-  it.each(['busy', 'not-found', 'declined', 'unavailable'] as const)('tell the refusal %s, though H.245 ends first', async (cause) => {
+  it.each(['busy', 'not-found', 'declined', 'unavailable'] as const)('report the rejection %s even if H.245 ends first', async (cause) => {
     await lab.callee('early', (call) => call.ring());
     const out = await lab.call('early');
     taken().call.reject(cause);
@@ -127,7 +130,7 @@ describe('procedures', () => {
     expect((await lab.call('fast tunnel')).events.at(-1)).toMatchObject({ kind: 'ended', by: 'no-common-codec' });
   });
 
-  it.each([0, 1, 2, 3, 4, 5])('let a caller hang up after %i steps, and tell it later and once', async (steps) => {
+  it.each([0, 1, 2, 3, 4, 5])('let a caller hang up after %i steps, and report it once, asynchronously', async (steps) => {
     await lab.callee('slow');
     const out = lab.place(await lab.terminal(CALLER, 'early'));
     await lab.clock.turn(steps);
@@ -142,7 +145,7 @@ describe('procedures', () => {
   it.each([
     ['cut', [{ by: 'cut' }]],
     ['close', []],
-  ] as const)('send nothing at %s', async (verb, told) => {
+  ] as const)('send nothing on %s', async (verb, told) => {
     await lab.callee('slow');
     const terminal = await lab.terminal(CALLER, 'slow');
     const out = lab.place(terminal);
@@ -157,8 +160,8 @@ describe('procedures', () => {
   });
 });
 
-describe('a peer of other habits', () => {
-  it('sends in pieces of three bytes, and names the number in Q.931 only', async () => {
+describe('a peer that behaves differently', () => {
+  it('sends three-byte segments, and gives the number only in Q.931', async () => {
     lab.tcp.pieceBytes = 3;
     lab.edit((pdu) => delete pdu.h323MessageBody.setup?.destinationAddress);
     await lab.callee('fast');
@@ -169,7 +172,7 @@ describe('a peer of other habits', () => {
   it.each([
     ['setup', 'tunnel early', 'tunnel'],
     ['alerting', 'tunnel', 'tunnel early'],
-  ] as const)('overlooks H.245 in %s', async (kind, caller, callee) => {
+  ] as const)('ignores H.245 in %s', async (kind, caller, callee) => {
     lab.edit((pdu) => pdu.h323MessageBody[kind] && delete pdu.h245Control);
     await lab.callee(callee, (call) => call.ring());
     const out = await lab.call(caller);
@@ -177,7 +180,7 @@ describe('a peer of other habits', () => {
     await expectWorking(out);
   });
 
-  it('overlooks parallel H.245', async () => {
+  it('ignores parallel H.245', async () => {
     lab.edit((pdu) => delete pdu.h323MessageBody.setup?.parallelH245Control);
     await lab.callee('fast tunnel');
     await expectWorking(await lab.call('fast tunnel early'));
@@ -187,7 +190,7 @@ describe('a peer of other habits', () => {
     [Q931_TYPE.progress, { provisionalRespToH245Tunnelling: null }],
     [Q931_TYPE.callProceeding, {}],
     [Q931_TYPE.facility, { h323MessageBody: { empty: null } }],
-  ])('answers for the callee with type %i, and leaves tunnelling open', async (type, more) => {
+  ])('responds on behalf of the callee with type %i, and leaves tunneling undecided', async (type, more) => {
     lab.edit(
       (pdu, message) =>
         pdu.h323MessageBody.callProceeding && Object.assign(message, { type, pdu: { ...pdu, h245Tunnelling: false, ...more } }),
@@ -212,7 +215,7 @@ describe('a peer of other habits', () => {
     expect([storyOf(out), channelsOf(out)]).toEqual([['proceeding'], ALL_CHANNELS]);
   });
 
-  it('wants keys before it answers, and has not begun H.245', async () => {
+  it('expects digits before it answers, without having started H.245', async () => {
     lab.edit((pdu) => pdu.h323MessageBody.alerting && delete pdu.h245Control);
     await lab.callee('fast tunnel early', (call) => call.ring());
     (await lab.call('fast tunnel')).call.sendInput('7');
@@ -220,7 +223,7 @@ describe('a peer of other habits', () => {
     expect(taken().events).toContainEqual({ kind: 'input', digits: '7' });
   });
 
-  it('passes over fast connect, opens its channels while it rings, and waits for ours', async () => {
+  it('ignores fast connect, opens its channels while ringing, and waits for ours', async () => {
     lab.edit((pdu) => delete pdu.h323MessageBody.setup?.fastStart);
     await lab.callee('early', (call) => call.ring());
     const out = await lab.call('fast tunnel');
@@ -229,7 +232,7 @@ describe('a peer of other habits', () => {
     await expectWorking(out);
   });
 
-  it("is Cisco's, and reads one tunnelled PDU a message", async () => {
+  it('is a Cisco device that reads one tunneled PDU per message', async () => {
     const vendor = { vendor: { t35CountryCode: 181, t35Extension: 0, manufacturerCode: 18 } };
     lab.edit(({ h323MessageBody: { connect }, h245Control }, { isFromCallee }) => {
       if (connect) connect.destinationInfo.vendor = vendor;
@@ -239,7 +242,7 @@ describe('a peer of other habits', () => {
     await expectWorking(await lab.call('tunnel'));
   });
 
-  it('is a gateway, and tells speech from data by the bearer', async () => {
+  it('is a gateway that distinguishes speech from data by the bearer capability', async () => {
     await lab.callee('slow');
     for (lab.hasPictures of [false, true]) await lab.call('slow');
     expect(lab.sentByCaller().flatMap(({ bearerCapability }) => bearerCapability ?? [])).toMatchObject([
@@ -248,7 +251,7 @@ describe('a peer of other habits', () => {
     ]);
   });
 
-  it('is a gatekeeper whose tokens the Setup has to show, unless they would not fit', async () => {
+  it('is a gatekeeper whose tokens the Setup must carry, unless they do not fit', async () => {
     const ras = new RasLab();
     lab.init = { network: ras.network, host: HOST };
     await lab.callee('slow');
@@ -283,7 +286,7 @@ describe('a peer of other habits', () => {
     expect(lab.sentByCaller().map(({ pdu }) => pdu?.h323MessageBody.setup?.tokens)).toEqual([token, undefined]);
   });
 
-  it('names no H.245 address, and is asked to connect', async () => {
+  it('gives no H.245 address, and is requested to connect', async () => {
     lab.edit((pdu) => delete pdu.h323MessageBody.connect?.h245Address);
     await lab.callee('slow');
     await expectWorking(await lab.call('slow'));
@@ -302,7 +305,7 @@ describe('a peer of other habits', () => {
     expect(taken().events.at(-1)).toMatchObject(last);
   });
 
-  it.each(['callForwarded', 'routeCallToMC', 'routeCallToGatekeeper'])('sends the call on by %s', async (reason) => {
+  it.each(['callForwarded', 'routeCallToMC', 'routeCallToGatekeeper'])('redirects the call with %s', async (reason) => {
     const other = { host: '192.0.2.3', port: 1720 };
     const conferenceID = new Uint8Array(16).fill(7);
     await lab.script([facility({ reason: { [reason]: null }, alternativeAddress: toTransport(other), conferenceID })]);
@@ -319,7 +322,7 @@ describe('a peer of other habits', () => {
   it.each([
     ['192.0.2.0', 1],
     ['192.0.2.9', 2],
-  ])('asks from %s for H.245 as we do: the lower address connects', async (host, dialCount) => {
+  ])('requests H.245 from %s at the same time as we do: the lower address connects', async (host, dialCount) => {
     await lab.script([said(Q931_TYPE.connect, { empty: null })]);
     const out = await lab.call('slow');
     lab.say(facility({ reason: { startH245: null }, h245Address: toTransport({ host, port: 1 }) }));
@@ -328,7 +331,7 @@ describe('a peer of other habits', () => {
     out.call.hangUp();
   });
 
-  it('leaves the tunnel in the middle of a call', async () => {
+  it('stops tunneling in the middle of a call', async () => {
     await lab.callee('tunnel');
     const out = await lab.call('tunnel');
     lab.say(facility({ reason: { startH245: null } }));
@@ -336,7 +339,7 @@ describe('a peer of other habits', () => {
     expect(lab.tcp.dialled).toHaveLength(2);
   });
 
-  it('tunnels more requests at once than one message can answer', async () => {
+  it('tunnels more requests than one response message can hold', async () => {
     await lab.script([]);
     const out = await lab.call('tunnel');
     // sendTerminalCapabilitySet, 200 times in a row.
@@ -348,7 +351,7 @@ describe('a peer of other habits', () => {
     out.call.hangUp();
   });
 
-  it('asks for our state, notifies, presses keys and says what nobody knows', async () => {
+  it('sends a status inquiry, a notification, digits and an unknown message', async () => {
     const { alerting, statusInquiry, notify, information } = Q931_TYPE;
     await lab.script([{ type: alerting }, { type: statusInquiry }, { type: notify }, { type: information, keypad: '5' }, { type: 0x33 }]);
     const out = await lab.call('slow');
@@ -360,11 +363,11 @@ describe('a peer of other habits', () => {
   });
 });
 
-describe('a bad peer', () => {
+describe('a misbehaving peer', () => {
   const garbage = [
     ['another protocol', Buffer.from('HTTP/1.1 400 Bad Request\r\n'), 'garbage'],
-    ['a length below the header', hex('03000002'), 'garbage'],
-    ['a length that cuts a message', hex('0300000c08028001077e00ff'), 'garbage'],
+    ['a length shorter than the header', hex('03000002'), 'garbage'],
+    ['a length that truncates a message', hex('0300000c08028001077e00ff'), 'garbage'],
     ['half a packet', hex('0300ffff0802'), 'timeout'],
     ['keep-alives only', hex('03000004'), 'timeout'],
     ["another call's message", hex('03000009080280005a'), 'timeout'],
@@ -373,16 +376,16 @@ describe('a bad peer', () => {
   it.each([
     ...garbage,
     ['nothing', [], 'timeout'],
-    ['Alerting and no more', [{ type: Q931_TYPE.alerting }], 'timeout'],
-    ['a Connect of bad PER', [{ type: Q931_TYPE.connect, userUser: hex('22c0ff') }], 'garbage'],
-    ['a release of bad PER', [{ type: Q931_TYPE.releaseComplete, userUser: hex('25ff'), cause: { value: 17, location: 0 } }], 'busy'],
+    ['only Alerting', [{ type: Q931_TYPE.alerting }], 'timeout'],
+    ['a Connect with invalid PER', [{ type: Q931_TYPE.connect, userUser: hex('22c0ff') }], 'garbage'],
+    ['a release with invalid PER', [{ type: Q931_TYPE.releaseComplete, userUser: hex('25ff'), cause: { value: 17, location: 0 } }], 'busy'],
     [
-      'a reason alone',
+      'only a release reason',
       [said(Q931_TYPE.releaseComplete, { releaseComplete: { protocolIdentifier, reason: { securityDenied: null } } })],
       'auth-rejected',
     ],
     [
-      'congestion as a lack of bandwidth',
+      'congestion reported as noBandwidth',
       [
         {
           ...said(Q931_TYPE.releaseComplete, { releaseComplete: { protocolIdentifier, reason: { noBandwidth: null } } }),
@@ -391,12 +394,16 @@ describe('a bad peer', () => {
       ],
       'unavailable',
     ],
-    ['that it has no call', [{ type: Q931_TYPE.status, callState: 0 }], 'protocol'],
+    ['a Status in the null state', [{ type: Q931_TYPE.status, callState: 0 }], 'protocol'],
     ['a flood', Array.from({ length: 600 }, () => ({ type: Q931_TYPE.statusInquiry })), 'flood'],
     ['its own address', [forwardTo(CALLEE)], 'redirect-limit'],
-    ["a stranger's address", [forwardTo(UNINVITED)], 'redirect-refused'],
-    ["a stranger's H.245 address", [facility({ reason: { startH245: null }, h245Address: toTransport(UNINVITED) })], 'redirect-refused'],
-  ] as const)('answers with %s', async (_, answer, cause) => {
+    ['an address outside the targets', [forwardTo(UNINVITED)], 'redirect-refused'],
+    [
+      'an H.245 address outside the targets',
+      [facility({ reason: { startH245: null }, h245Address: toTransport(UNINVITED) })],
+      'redirect-refused',
+    ],
+  ] as const)('responds with %s', async (_, answer, cause) => {
     await lab.script(answer);
     const out = await lab.call('fast tunnel');
     await lab.clock.turn(200_000);
@@ -411,7 +418,7 @@ describe('a bad peer', () => {
     expect([...lab.incoming, ...lab.tcp.pipes]).toEqual([]);
   });
 
-  it('is not there, does not read, or does not answer', async () => {
+  it('refuses the connection, stops reading, or never accepts', async () => {
     const calls = [await lab.call('slow')];
     await lab.script([]);
     lab.tcp.queuedBytes = 1e6;
@@ -424,7 +431,7 @@ describe('a bad peer', () => {
     );
   });
 
-  it("is a stranger, and first at a call's H.245 port", async () => {
+  it("is a third party that connects to a call's H.245 port first", async () => {
     lab.edit(({ h323MessageBody: { connect } }) => {
       const to = fromTransport(connect?.h245Address);
       const pipe = to && lab.tcp.at(UNINVITED.host).connect(to, { onOpen() {}, onBytes() {}, onEnd: (): void => pipe?.destroy() });
@@ -434,7 +441,7 @@ describe('a bad peer', () => {
     expect(lab.counts).toEqual(['h245-stranger']);
   });
 
-  it('never answers H.245', async () => {
+  it('never responds to H.245', async () => {
     lab.edit((pdu) => delete pdu.h245Control);
     await lab.callee('tunnel');
     await lab.call('tunnel');
@@ -442,13 +449,13 @@ describe('a bad peer', () => {
     expect(taken().events.at(-1)).toMatchObject({ kind: 'ended', by: expect.stringMatching(/-timeout$/) });
   });
 
-  it('heaps up H.245 before the call is taken', async () => {
+  it('queues too much H.245 before the call is accepted', async () => {
     lab.edit((pdu) => pdu.h323MessageBody.setup && Object.assign(pdu, { h245Control: new Array(100).fill(hex('090001')) }));
     await lab.callee('tunnel');
     expect((await lab.call('tunnel')).events).toMatchObject([{ cause: 'protocol' }]);
   });
 
-  it('brings more calls and connections than the bounds', async () => {
+  it('exceeds the call and connection limits', async () => {
     lab.init = { limits: { calls: 1, strangers: 2 } };
     const callee = await lab.callee('tunnel');
     await lab.call('tunnel');
@@ -462,7 +469,7 @@ describe('a bad peer', () => {
   });
 });
 
-it('reads addresses and aliases', () => {
+it('parses addresses and aliases', () => {
   const hosts = ['203.0.113.255', 'fd00::8000:1', '0.0.0.0'];
   expect(hosts.map((host) => fromTransport(toTransport({ host, port: 1 }))?.host)).toEqual([hosts[0], hosts[1], undefined]);
   const texts = ['12#', 'Zoë', 'a@b', 'h323:a@b', '', 'x'.repeat(257)];
@@ -471,38 +478,41 @@ it('reads addresses and aliases', () => {
 
 describe('on real sockets', () => {
   const host = '127.0.0.1';
-  /** The clock creeps, so that no timer runs out on a slow machine. */
+  /** The clock advances slowly, so that no timer expires on a slow machine. */
   const until = (check: () => void) => vi.waitFor(() => lab.clock.turn(0.1).then(check), { interval: 2, timeout: 20_000 });
 
   it.each([
     { words: 'slow', isRouted: false, bitsPerSecondMax: null, refusal: null },
     { words: 'fast tunnel', isRouted: true, bitsPerSecondMax: 256_000, refusal: 'no-bandwidth' },
-  ])('a $words call asks its gatekeeper for admission and for content, and gives all back', async ({ words, refusal, ...policy }) => {
-    const { clock, network } = lab;
-    const place = { clock, network, wallMs: clock.nowMs, host, port: 0, localHost: () => host, bridgePort: 0, isRoom: () => false };
-    const keeper = await startGatekeeper({ ...place, ...policy, password: 'secret', registrationsMax: 2, callsMax: 2, onCount() {} });
-    onTestFinished(() => keeper.close());
-    lab.init = { tcp: undefined };
-    const caller = await lab.terminal(host, words, { listenPort: 0 });
-    const terms = {
-      gatekeeper: { host, port: keeper.port },
-      gatekeeperId: null,
-      isDiscovering: true,
-      timeToLiveS: 60,
-      dueMs: 0,
-      onEvent() {},
-    };
-    caller.register({ ...terms, auth: { user: 'Ann', password: 'secret' } });
-    const early = lab.place(caller, null);
-    await until(() => expect(early.events).toMatchObject([{ cause: 'not-found' }]));
-    (await lab.callee(words, undefined, { host, port: 0 })).register({ ...terms, auth: { user: '42', password: 'secret' } });
-    await until(() => expect(keeper.gauges().registrations).toBe(2));
-    const out = lab.place(caller, null);
-    await until(() => expect(channelsOf(out)).toEqual(ALL_CHANNELS));
-    out.call.setContent(true);
-    await until(() => expect(out.events).toContainEqual(answered('content', refusal)));
-    out.call.hangUp();
-    await until(() => expect(keeper.gauges()).toMatchObject({ calls: 0, bitsPerSecond: 0 }));
-    await until(() => expect(taken().events.at(-1)).toMatchObject({ kind: 'ended', by: 'remote' }));
-  });
+  ])(
+    'a $words call requests admission and content bandwidth from its gatekeeper, and releases both',
+    async ({ words, refusal, ...policy }) => {
+      const { clock, network } = lab;
+      const place = { clock, network, wallMs: clock.nowMs, host, port: 0, localHost: () => host, bridgePort: 0, isRoom: () => false };
+      const keeper = await startGatekeeper({ ...place, ...policy, password: 'secret', registrationsMax: 2, callsMax: 2, onCount() {} });
+      onTestFinished(() => keeper.close());
+      lab.init = { tcp: undefined };
+      const caller = await lab.terminal(host, words, { listenPort: 0 });
+      const terms = {
+        gatekeeper: { host, port: keeper.port },
+        gatekeeperId: null,
+        isDiscovering: true,
+        timeToLiveS: 60,
+        dueMs: 0,
+        onEvent() {},
+      };
+      caller.register({ ...terms, auth: { user: 'Ann', password: 'secret' } });
+      const early = lab.place(caller, null);
+      await until(() => expect(early.events).toMatchObject([{ cause: 'not-found' }]));
+      (await lab.callee(words, undefined, { host, port: 0 })).register({ ...terms, auth: { user: '42', password: 'secret' } });
+      await until(() => expect(keeper.gauges().registrations).toBe(2));
+      const out = lab.place(caller, null);
+      await until(() => expect(channelsOf(out)).toEqual(ALL_CHANNELS));
+      out.call.setContent(true);
+      await until(() => expect(out.events).toContainEqual(answered('content', refusal)));
+      out.call.hangUp();
+      await until(() => expect(keeper.gauges()).toMatchObject({ calls: 0, bitsPerSecond: 0 }));
+      await until(() => expect(taken().events.at(-1)).toMatchObject({ kind: 'ended', by: 'remote' }));
+    },
+  );
 });

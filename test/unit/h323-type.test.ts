@@ -1,4 +1,4 @@
-// What the h323 type makes of what people write, and of the channels that a peer opens.
+// Tests how the h323 endpoint type interprets scenario options and the channels that a peer opens.
 
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
@@ -29,7 +29,7 @@ it.each([
   ['h323:bridge.test##Board room', 'name Board room', { host: '10.0.0.1', port: 1730 }],
   ['12##34', 'digits 12##34', null],
   ['a@2001:DB8:0::01', 'name a', { host: '2001:db8::1', port: 1720 }],
-])('%s is dialled', (text, alias, address) => {
+])('parses the callee %s', (text, alias, address) => {
   const callee = parseCallee(text, { host: 'bridge.test', port: 1730 }, '10.0.0.1');
   expect([callee?.to.map((each) => `${each.kind} ${each.text}`).join(), callee?.address]).toEqual([alias, address]);
 });
@@ -45,7 +45,7 @@ it.each([
   ['do', { do: [{ content: '1s' }] }],
   ['bandwidth', { bandwidth: 768 }],
   ['media.audio.packetTime', { media: { audio: { codec: 'G7221', packetTime: '30ms' } } }],
-])('a wrong %s is told before the run', (key, over) => {
+])('reports an invalid %s before the run', (key, over) => {
   expect(endpointType.check?.(optionsOf(over), {} as MachineFacts)).toMatchObject([{ key }]);
 });
 
@@ -54,11 +54,11 @@ it.each([
   [{ server: 'h323:a:1720', register: {} }, ['a:1720', 'a:1719']],
   [{ server: 'h323:a:1730', register: { gatekeeper: 'b' } }, ['a:1730', 'b:1719']],
   [{ server: '[0:0:0:0:0:0:0:1]', call: '1@10.0.0.2' }, ['[::1]:1720', '10.0.0.2:1720']],
-])('%j goes to %j', (over, places) => {
+])('%j has the targets %j', (over, places) => {
   expect(endpointType.targets(optionsOf(over)).filter((place) => !place.endsWith('*'))).toEqual(places);
 });
 
-it('tells the plan its sockets, and people that bandwidth limits nothing', () => {
+it('reports its socket count to the planner, and warns that bandwidth does not limit media', () => {
   const waiting = { call: undefined, register: {}, bandwidth: '128k', media: { video: 'video-150k' } };
   const all = [{}, { tunnelling: false }, waiting].map(optionsOf);
   expect(all.map((options) => endpointType.connections?.(options).each)).toEqual([1, 2, 7]);
@@ -76,7 +76,7 @@ const channel = (kind: Channel['kind'], direction: Channel['direction'], name: s
   rtcp: { host: '127.0.0.1', port: 4001 },
 });
 
-it('a stream follows its two channels, and only content ends with them', () => {
+it('a stream follows its two channels, and only a content stream closes with them', () => {
   const options = optionsOf();
   const ours = channel('audio', 'send', 'PCMA', 8);
   const theirs = channel('audio', 'receive', 'G722', 9);
@@ -91,7 +91,7 @@ it('a stream follows its two channels, and only content ends with them', () => {
   expect(agreedOf([], all, options)).toMatchObject([{ kind: 'audio', isSending: false, isReceiving: true }]);
 });
 
-it('a stream that only receives follows a sender who moves, and no guess at its port', () => {
+it("a receive-only stream follows a sender's new address, but not a guessed port", () => {
   const options = optionsOf();
   const at = (port: number) => ({ host: '127.0.0.1', port });
   const theirs = channel('audio', 'receive', 'PCMA', 8);
@@ -100,7 +100,7 @@ it('a stream that only receives follows a sender who moves, and no guess at its 
   expect(agreedOf([{ ...theirs, rtp: at(5000), rtcp: at(5001) }], both, options)).toMatchObject([{ remote: { port: 5000 } }]);
 });
 
-it('G.722.1 and H.263 have packets of their rate', () => {
+it('G.722.1 and H.263 packets match their bitrate', () => {
   const noFile = () => new Uint8Array();
   const audio = scriptChoice({ codec: 'G7221', packetTime: 20 }, noFile)('G7221', null)!;
   expect([audio.cycleTicks, audio.packets[0]?.payload.length]).toEqual([320, 80]);
@@ -118,7 +118,7 @@ const pictures = [
   { bitrate: 2_000_000, framesPerSecond: 30, keyframeEvery: '100ms' },
 ];
 
-it.each(pictures)('H.264 of %j has its rate, in single NAL units', (video) => {
+it.each(pictures)('H.264 with %j matches its bitrate and uses single NAL units', (video) => {
   const script = h264Of(video);
   expect(scriptBitsPerSecond(script) / video.bitrate).toBeCloseTo(1, 2);
   expect(script.packets.filter(({ payload }) => (payload[0]! & 0x1f) > 23 || payload.length > 1200)).toEqual([]);
@@ -126,7 +126,7 @@ it.each(pictures)('H.264 of %j has its rate, in single NAL units', (video) => {
 
 const ffmpeg = needs('ffmpeg');
 
-it.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes H.264, to pictures that all differ'), () => {
+it.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes the H.264 into distinct frames'), () => {
   const packets = pictures.flatMap((video) => h264Of(video).packets);
   const input = Buffer.concat(packets.flatMap(({ payload }) => [Buffer.of(0, 0, 0, 1), payload]));
   const command = '-v error -err_detect explode -threads 1 -f h264 -i - -fps_mode passthrough -f framemd5 -';

@@ -1,5 +1,5 @@
-// When a node distrusts its own second (P8): each limit alone marks the window with its reason, a healthy second is not
-// marked, and what one worker says is neither lost among the others nor carried into the next second.
+// Tests when a node taints its own window (P8). Each limit taints the window with its reason, and a healthy window is
+// not tainted. One worker's report is neither hidden by the others nor carried into the next window.
 
 import { expect, it, vi } from 'vitest';
 import { createHealthMonitor, HEALTH_LIMITS } from '../../node/runtime/health.ts';
@@ -7,7 +7,7 @@ import type { WorkerHealth } from '../../node/worker/protocol.ts';
 
 const WELL: WorkerHealth = { cpuCores: 0.5, memoryMb: 80, loopDelayMsMax: 3, latenessMsP99: 1, socketDrops: 0, tainted: [] };
 
-it('keeps the last memory figure while no descriptor is left to read it with', () => {
+it('keeps the last memory value when no file descriptor is available to read it', () => {
   const monitor = createHealthMonitor(0, { watchesLoop: false });
   const { memoryMb } = monitor.take(1000);
   const rss = vi.spyOn(process.memoryUsage, 'rss').mockImplementationOnce(() => {
@@ -23,7 +23,7 @@ it.each<[reason: string, ill: Partial<WorkerHealth>]>([
   ['worker at its CPU limit', { cpuCores: HEALTH_LIMITS.workerCpuCoresMax + 0.01 }],
   ['packets dropped at a local socket', { socketDrops: 1 }],
   ['media sent late', { tainted: ['media sent late'] }],
-])('%s marks the second, and not the next', (reason, ill) => {
+])('%s taints the current window, but not the next', (reason, ill) => {
   const monitor = createHealthMonitor(0);
   monitor.add(1, WELL);
   monitor.add(2, { ...WELL, ...ill });

@@ -27,7 +27,7 @@ function filled(seed: number, count: number): { histogram: Histogram; values: nu
   return { histogram, values };
 }
 
-/** hdr-histogram-js types do not list the decoder that its own log reader uses. */
+/** The hdr-histogram-js typings omit the decoder that its own log reader uses. */
 const readByLibrary = (bytes: Uint8Array) =>
   (
     JsHistogram as unknown as {
@@ -36,11 +36,11 @@ const readByLibrary = (bytes: Uint8Array) =>
   ).decode(bytes, 64);
 
 describe('percentiles', () => {
-  it('are at most 1/2048 off the exact value of that rank', () => {
+  it('are within 1/2048 of the exact value at that rank', () => {
     const { histogram, values } = filled(1, 5000);
     const sorted = [...values].sort((left, right) => left - right);
     for (const percentile of [1, 10, 50, 90, 95, 99, 99.9, 100]) {
-      // In tenths of a per cent, so that the rank is computed without rounding.
+      // Use tenths of a percent, so that the rank has no rounding error.
       const exact = sorted[Math.ceil((percentile * 10 * sorted.length) / 1000) - 1]!;
       const told = valueAtPercentile(histogram, percentile);
       expect(Math.abs(told - exact)).toBeLessThanOrEqual(exact / 2048 + 0.0011);
@@ -72,19 +72,19 @@ describe('values out of range', () => {
     { value: -1, kept: 0 },
     { value: Number.NaN, kept: 0 },
     { value: Number.POSITIVE_INFINITY, kept: 3_600_000 },
-  ])('$value is told and counted at $kept', ({ value, kept }) => {
+  ])('$value is reported and clamped to $kept', ({ value, kept }) => {
     const histogram = createHistogram();
     expect(record(histogram, value)).toBe(false);
     expect(histogram.count).toBe(1);
     expect(histogram.maxUnits).toBe(kept * 1000);
   });
 
-  it('begins at 0', () => {
+  it('do not include 0', () => {
     expect(record(createHistogram(), 0)).toBe(true);
   });
 });
 
-describe('sizes and shares', () => {
+describe('sizes and ratios', () => {
   const filledFinely = (values: readonly number[]): Histogram => {
     const histogram = createHistogram();
     for (const value of values) expect(recordFinely(histogram, value)).toBe(true);
@@ -92,7 +92,7 @@ describe('sizes and shares', () => {
   };
   const spread = Array.from({ length: 211 }, (_, index) => 1.0471 * 10 ** (index / 10 - 6));
 
-  it('are as precise as times, from a millionth to 1e15, also merged and from bytes', () => {
+  it('are as precise as durations from 1e-6 to 1e15, including after merging and decoding', () => {
     const all = filledFinely(spread);
     const [even, odd] = [0, 1].map((rest) => filledFinely(spread.filter((_, index) => index % 2 === rest))) as [Histogram, Histogram];
     const fromBytes = createHistogram();
@@ -108,13 +108,13 @@ describe('sizes and shares', () => {
     }
   });
 
-  it('are put into wide buckets once each', () => {
+  it('are each counted in exactly one coarse bucket', () => {
     const counts = [0, 0, 0, 0];
     addToBuckets(encode(filledFinely([0.0004, 0.0006, 0.3333, 2, 12e6])), [0.5, 1000, 5e9], counts);
     expect(counts).toEqual([1, 2, 1, 1]);
   });
 
-  it('are refused when a layer tells of values that are not among all', () => {
+  it('are rejected when a layer is inconsistent with the totals', () => {
     const [ordinary] = splitLayers(encode(filledFinely([5])));
     const [, layer] = splitLayers(encode(filledFinely([12e6])));
     expect(encodedCount(joinBytes([ordinary!, layer!]))).toBe(-1);
@@ -123,12 +123,12 @@ describe('sizes and shares', () => {
 });
 
 describe('the encoding', () => {
-  it.each([1, 2, 3, 300, 20_000])('is read by hdr-histogram-js, which finds the same percentiles: %i values', (count) => {
+  it.each([1, 2, 3, 300, 20_000])('is decoded by hdr-histogram-js with the same percentiles: %i values', (count) => {
     const { histogram } = filled(count, count);
     const theirs = readByLibrary(encode(histogram));
     expect(theirs.totalCount).toBe(count);
     for (const percentile of [0.1, 25, 50, 75, 95, 99]) {
-      // Theirs name the top of the counter, ours its middle.
+      // The library returns the upper edge of a bucket, and we return its midpoint.
       const ours = valueAtPercentile(histogram, percentile) * 1000;
       const upper = theirs.getValueAtPercentile(percentile);
       expect(ours).toBeLessThanOrEqual(upper + 1e-6);
@@ -159,7 +159,7 @@ describe('the encoding', () => {
     expect(extremesOf(fromBytes)).toEqual(extremesOf(left));
   });
 
-  it('passes its pages on empty when it is released, and shares none afterward', () => {
+  it('recycles its pages empty on release, and shares none afterward', () => {
     const [first, second] = [createHistogram(), createHistogram()];
     record(first, 5);
     const pages = first.pages.filter((page) => page !== undefined);
@@ -170,7 +170,7 @@ describe('the encoding', () => {
     expect([encodedCount(encode(first)), encodedCount(encode(second))]).toEqual([1, 1]);
   });
 
-  it('starts again after a reset', () => {
+  it('is empty after a reset', () => {
     const { histogram } = filled(6, 100);
     reset(histogram);
     expect(encode(histogram)).toEqual(encode(createHistogram()));
@@ -181,17 +181,17 @@ describe('the encoding', () => {
   const changed = (at: number, value: number): Uint8Array => good.map((byte, index) => (index === at ? value : byte));
   it.each([
     { what: 'nothing', bytes: new Uint8Array() },
-    { what: 'a header alone that promises more', bytes: good.slice(0, 40) },
-    { what: 'a cut end', bytes: good.slice(0, -1) },
-    { what: 'another cookie', bytes: changed(3, 0x14) },
-    { what: 'another precision', bytes: changed(15, 2) },
-    { what: 'another range', bytes: changed(31, 1) },
-    { what: 'a counter that never ends', bytes: Uint8Array.from([...changed(7, 12).slice(0, 40), ...new Array<number>(12).fill(0xff)]) },
+    { what: 'a header without its payload', bytes: good.slice(0, 40) },
+    { what: 'a truncated payload', bytes: good.slice(0, -1) },
+    { what: 'a wrong cookie', bytes: changed(3, 0x14) },
+    { what: 'a wrong precision', bytes: changed(15, 2) },
+    { what: 'a wrong range', bytes: changed(31, 1) },
+    { what: 'an unterminated counter', bytes: Uint8Array.from([...changed(7, 12).slice(0, 40), ...new Array<number>(12).fill(0xff)]) },
     {
       what: 'more zeros than there are counters',
       bytes: Uint8Array.from([...changed(7, 5).slice(0, 6), 0, 5, ...good.slice(8, 40), 0xff, 0xff, 0xff, 0x7f, 0x02]),
     },
-  ])('$what is refused', ({ bytes }) => {
+  ])('$what is rejected', ({ bytes }) => {
     expect(encodedCount(bytes)).toBe(-1);
   });
 });

@@ -1,4 +1,4 @@
-// What is read out of segments, and what an inspector says of them: right ones, wrong ones, and bytes of any kind.
+// Tests timestamp extraction from segments and the inspector's checks, with valid, invalid and arbitrary bytes.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { Inspector } from '../../node/hls/inspector.ts';
 import type { Piece } from '../../node/hls/timeline.ts';
 import { mediaTimes, scalesIn } from '../../node/wire/media-times.ts';
 
-/** A packet of 188 bytes in which a picture of this time begins. */
+/** Returns a 188-byte TS packet that starts a video frame with the given timestamp. */
 function picture(seconds: number): Buffer {
   const ticks = Math.round(seconds * 90_000) % 2 ** 33;
   const stamp = [
@@ -39,7 +39,7 @@ const fragment = (from: number): Buffer =>
   box('moof', box('traf', box('tfhd', words(8, 7, 40)), box('tfdt', words(0, from)), box('trun', words(0, 50))));
 
 describe('the times of a segment', () => {
-  it('are those of its pictures, also when the clock begins anew within', () => {
+  it('come from its video frames, even across a timestamp wraparound', () => {
     expect(mediaTimes(pictures(10, 50), new Map())).toEqual({ fromS: expect.closeTo(10), toS: expect.closeTo(12) });
     const wrapS = 2 ** 33 / 90_000;
     expect(mediaTimes(pictures(wrapS - 1, 50), new Map())).toEqual({
@@ -48,12 +48,12 @@ describe('the times of a segment', () => {
     });
   });
 
-  it('are told by the fragments of an MP4 in the ticks of its section', () => {
+  it('come from MP4 fragments, in the timescale of the initialization section', () => {
     expect(mediaTimes(fragment(4000), scalesIn(section))).toEqual({ fromS: 4, toS: 6 });
     expect(mediaTimes(fragment(4000), new Map())).toMatch(/^neither/);
   });
 
-  it('can be asked for of any bytes', () => {
+  it('can be computed for arbitrary bytes without throwing', () => {
     const whole = [pictures(1, 3), section, fragment(0)];
     const spoilt = fc.tuple(fc.constantFrom(...whole), fc.nat(), fc.nat(255), fc.nat()).map(([bytes, at, value, length]) => {
       const copy = Buffer.from(bytes);
@@ -70,7 +70,7 @@ describe('the times of a segment', () => {
   });
 });
 
-it('an inspector holds segments to their playlist', () => {
+it('the inspector checks segments against their playlist', () => {
   const failed: string[] = [];
   const checks: string[] = [];
   const recorder = {
@@ -101,8 +101,8 @@ it('an inspector holds segments to their playlist', () => {
   inspector.piece(piece(6), Buffer.from('ID3 and sound'));
   expect(checks.filter((check) => check.endsWith('true'))).toHaveLength(9);
   expect(failed).toEqual([
-    'check-failed:segment length | 2.ts plays 0.80 s, and its playlist says 2',
-    'check-failed:segment goes on | 2.ts begins 3.00 s after the end of the one before',
-    'check-failed:segment is media | 5.ts: neither a transport stream nor fragments of MP4 with known tracks',
+    'check-failed:segment length | 2.ts lasts 0.80 s, but its playlist declares 2',
+    'check-failed:segment goes on | 2.ts starts 3.00 s after the end of the previous segment',
+    'check-failed:segment is media | 5.ts: neither a transport stream nor fragmented MP4 with known tracks',
   ]);
 });

@@ -1,5 +1,5 @@
-// The player on a reckoned line: what a viewer sees when the line carries the stream, when it does not, and when the
-// server does what servers do. No network, no waiting.
+// Tests the player on a simulated link in virtual time: with sufficient bandwidth, with insufficient bandwidth, and
+// with common server failures.
 
 import { describe, expect, it } from 'vitest';
 import { Player, type PlayerTerms } from '../../node/hls/player.ts';
@@ -11,7 +11,7 @@ const LIVE: StreamInit = { segmentS: 2, rates: { low: 300_000, middle: 1_000_000
 const RECORDING: Partial<StreamInit> = { isLive: false, window: 200 };
 const START_MS = 60_500;
 
-/** A viewer, and what it saw with seconds from the start of viewing. */
+/** Starts a viewer and records its events, in seconds since the start of playback. */
 function view(init: Partial<StreamInit> = {}, line: Partial<Line> = {}, terms: Partial<PlayerTerms> = {}) {
   const clock = new TurnedClock(START_MS);
   const stream = new ReckonedStream({ ...LIVE, ...init }, clock, line);
@@ -46,12 +46,12 @@ function view(init: Partial<StreamInit> = {}, line: Partial<Line> = {}, terms: P
 }
 
 describe('a live stream', () => {
-  it('goes on without a stop on a line that carries it, three target durations behind', async () => {
+  it('plays without stalls on a sufficient link, three target durations behind live', async () => {
     const { clock, seen, askedFor, latencyS } = view();
     await clock.turn(60_000);
     expect(seen).toEqual(['0.1 picture', '0.8 better']);
     expect(latencyS()).toBeCloseTo(6, 1);
-    // One of each every two seconds, and the first ones.
+    // One playlist and one segment every two seconds, plus the initial requests.
     expect(askedFor(/high\.m3u8/)).toBe(30);
     expect(askedFor(/high\/\d+\.ts/)).toBe(31);
   });
@@ -60,13 +60,13 @@ describe('a live stream', () => {
     [2e6, 1000],
     [1.2e6, 300],
     [10e6, 3000],
-  ])('comes in the quality that a line of %d bit/s carries', async (bps, kilobits) => {
+  ])('selects the rendition that a %d bit/s link can carry', async (bps, kilobits) => {
     const { clock, rates } = view({}, { bps });
     await clock.turn(60_000);
     expect(new Set(rates.slice(2))).toEqual(new Set([kilobits]));
   });
 
-  it('stands still again and again on a line that carries nothing of it, and jumps when it has fallen out', async () => {
+  it('stalls repeatedly on a link too slow for any rendition, and skips ahead after falling out of the window', async () => {
     const { clock, seen, player } = view({}, { bps: 200_000 });
     await clock.turn(30_000);
     expect(seen.slice(0, 3)).toEqual(['3.1 picture', '6.1 stood for 1.0', '9.1 stood for 1.0']);
@@ -75,7 +75,7 @@ describe('a live stream', () => {
     expect(stoodMs / (movedMs + stoodMs)).toBeGreaterThan(0.3);
   });
 
-  it('gives up a segment that comes too slowly, before the picture stands still', async () => {
+  it('abandons a slow segment before playback stalls', async () => {
     const { clock, stream, seen } = view();
     await clock.turn(20_000);
     stream.line.bps = 400_000;
@@ -83,7 +83,7 @@ describe('a live stream', () => {
     expect(seen).toEqual(['0.1 picture', '0.8 better', '22.7 worse']);
   });
 
-  it('waits out an outage', async () => {
+  it('recovers from an outage', async () => {
     const { clock, stream, seen } = view();
     await clock.turn(20_000);
     stream.line.answer = () => 503;
@@ -93,7 +93,7 @@ describe('a live stream', () => {
     expect(seen).toEqual(['0.1 picture', '0.8 better', '30.5 worse', '30.5 stood for 6.4']);
   });
 
-  it('is stale when its playlist says the same for ever', async () => {
+  it('is stale when its playlist stops changing', async () => {
     const { clock, stream, seen, latencyS } = view();
     await clock.turn(20_000);
     const stuck = '#EXTM3U\n#EXT-X-TARGETDURATION:2\n#EXT-X-MEDIA-SEQUENCE:30\n#EXTINF:2,\nhigh/30.ts\n';
@@ -103,7 +103,7 @@ describe('a live stream', () => {
     expect(latencyS()).toBeGreaterThan(15);
   });
 
-  it('is played part by part where it has parts, with answers that the server holds back', async () => {
+  it('is played part by part with blocking reloads when it has parts', async () => {
     const { clock, seen, askedFor, latencyS } = view({ parts: 4 });
     await clock.turn(60_000);
     expect(seen).toEqual(['0.1 picture', '0.3 better']);
@@ -114,14 +114,14 @@ describe('a live stream', () => {
 });
 
 describe('a recording', () => {
-  it('is over when its last picture was seen', async () => {
+  it('ends after its last frame', async () => {
     const { clock, seen, askedFor } = view({ ...RECORDING, window: 20 }, { bps: 4e6 });
     await clock.turn(60_000);
     expect(seen).toEqual(['0.2 picture', '0.8 better', '40.2 over']);
     expect(askedFor(/m3u8/)).toBe(3);
   });
 
-  it('goes on where the viewer jumps to', async () => {
+  it('continues at the seek position', async () => {
     const { clock, player, seen, stream } = view(RECORDING, { bps: 4e6 }, { bufferS: 10 });
     await clock.turn(10_000);
     player.seek(0.5);
@@ -130,13 +130,13 @@ describe('a recording', () => {
     expect(stream.asked.map(({ path }) => path)).toContain('/middle/100.ts');
   });
 
-  it('follows the buffer alone when told to', async () => {
+  it('adapts by buffer level alone when configured', async () => {
     const { clock, rates } = view(RECORDING, { bps: 2.5e6 }, { quality: 'buffer', bufferS: 30 });
     await clock.turn(30_000);
     expect([...new Set(rates)]).toEqual([300, 1000, 3000]);
   });
 
-  it('is loaded half a minute or 60 MB ahead', async () => {
+  it('is buffered 30 s or 60 MB ahead', async () => {
     const { clock, rates } = view(RECORDING, { bps: 100e6 }, { quality: 'highest' });
     await clock.turn(10_000);
     expect(rates.length * 2).toBeGreaterThanOrEqual(160 + 10);
@@ -144,19 +144,19 @@ describe('a recording', () => {
   });
 });
 
-describe('what cannot be played', () => {
+describe('an unplayable stream', () => {
   it.each<[string, Line['answer'], string[]]>([
-    ['a page', () => '<html>', ['0.0 playlist-malformed', '0.0 failed']],
-    ['an empty answer', () => '', ['0.0 playlist-malformed', '0.0 failed']],
+    ['an HTML page', () => '<html>', ['0.0 playlist-malformed', '0.0 failed']],
+    ['an empty response', () => '', ['0.0 playlist-malformed', '0.0 failed']],
     ['nothing', () => 404, ['1.0 failed']],
-    ['segments that are not there', (path) => (path.endsWith('.ts') ? 404 : undefined), ['12.3 segment-gone', '12.3 failed']],
-  ])('is %s', async (_, answer, expected) => {
+    ['missing segments', (path) => (path.endsWith('.ts') ? 404 : undefined), ['12.3 segment-gone', '12.3 failed']],
+  ])('fails with %s', async (_, answer, expected) => {
     const { clock, seen } = view({}, { answer });
     await clock.turn(60_000);
     expect(seen).toEqual(expected);
   });
 
-  it('is a list of renditions that leads to itself', async () => {
+  it('fails with a multivariant playlist that references itself', async () => {
     const answer = (): string => '#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\nmain.m3u8\n';
     const { clock, seen, askedFor } = view({}, { answer });
     await clock.turn(60_000);
@@ -164,7 +164,7 @@ describe('what cannot be played', () => {
     expect(askedFor(/./)).toBe(5);
   });
 
-  it('is left for another rendition', async () => {
+  it('is replaced by another rendition', async () => {
     const isBroken = (path: string): boolean => path.includes('low.m3u8');
     const broken = '#EXTM3U\n#EXT-X-TARGETDURATION:0\n#EXTINF:0,\nx.ts\n';
     const { clock, seen, rates } = view({}, { answer: (path) => (isBroken(path) ? broken : undefined) });

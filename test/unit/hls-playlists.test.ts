@@ -1,4 +1,4 @@
-// What a player makes of playlists: of their text, and of one after the other.
+// Tests playlist parsing and the timeline that the player builds from successive playlists.
 
 import { describe, expect, it } from 'vitest';
 import { fromCache } from '../../node/hls/metrics.ts';
@@ -13,7 +13,7 @@ const segments = (first: number, count: number): string =>
 const media = (text: string): MediaPlaylist => readPlaylist(text) as MediaPlaylist;
 
 describe('a playlist', () => {
-  it('is read as Windows saves it', () => {
+  it('is parsed with a BOM and CRLF line endings', () => {
     const text = '\ufeff#EXTM3U\r\n#EXT-X-TARGETDURATION:2\r\n#EXTINF:2,\r\na.ts\r\n#EXT-X-ENDLIST\r\n';
     expect(media(text)).toMatchObject({ isLive: false, targetS: 2, endsS: [2], segments: [{ uri: 'a.ts', number: 0 }] });
   });
@@ -21,12 +21,12 @@ describe('a playlist', () => {
   it.each([
     ['', 'an empty response'],
     ['#EXTM3U\n', 'a playlist without any segment'],
-    ['<?xml version="1.0"?>\n<MPD type="static">', 'a DASH manifest, and only HLS is played'],
+    ['<?xml version="1.0"?>\n<MPD type="static">', 'a DASH manifest, but only HLS is supported'],
     ['<!doctype html>', 'not a playlist: "<!doctype html>"'],
-    ['#EXTM3U\n#EXT-X-TARGETDURATION:0\n#EXTINF:0,\na.ts\n', 'segments without a length'],
-    [`#EXTM3U\n${'#'.repeat(9 << 20)}`, 'a playlist of more than 8 MiB'],
+    ['#EXTM3U\n#EXT-X-TARGETDURATION:0\n#EXTINF:0,\na.ts\n', 'segments without a valid duration'],
+    [`#EXTM3U\n${'#'.repeat(9 << 20)}`, 'a playlist larger than 8 MiB'],
     ['#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\n', 'a playlist without any rendition'],
-  ])('that is none says why (%#)', (text, why) => {
+  ])('that is invalid returns the reason (%#)', (text, why) => {
     expect(readPlaylist(text)).toBe(why);
   });
 
@@ -41,11 +41,11 @@ describe('a playlist', () => {
       '~PART:DURATION=1,URI="a",BYTERANGE="9@0"|~PART:DURATION=1,URI="a",BYTERANGE="9"|~PRELOAD-HINT:TYPE=PART,URI="a",BYTERANGE-START=18',
       { open: { parts: [{ range: { offset: 0 } }, { range: { offset: 9 } }] }, hint: null },
     ],
-  ])('is read as players read it: %j', (text, expected) => {
+  ])('is parsed as leniently as players do: %j', (text, expected) => {
     expect(readPlaylist(playlist(text))).toMatchObject(expected);
   });
 
-  it('knows ranges, keys, sections and gaps', () => {
+  it('supports byte ranges, keys, initialization sections and gaps', () => {
     const text = `${head(7)}#EXT-X-MAP:URI="init.mp4",BYTERANGE="700@0"
 #EXT-X-KEY:METHOD=AES-128,URI="https://keys.test/1"
 #EXTINF:4,
@@ -67,7 +67,7 @@ gone.mp4
     ]);
   });
 
-  it('of renditions has them by rate, with spares, and without those for other players', () => {
+  it('of renditions is sorted by bitrate, includes backups, and omits audio-only and I-frame variants', () => {
     const text = `#EXTM3U
 #EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID="a",NAME="English",LANGUAGE="en",DEFAULT=YES,URI="en.m3u8"
 #EXT-X-STREAM-INF:BANDWIDTH=3000000,RESOLUTION=1280x720,CODECS="avc1.4d401f,mp4a.40.2",AUDIO="a"
@@ -91,10 +91,10 @@ sound.m3u8
   });
 });
 
-describe('the time line of a live stream', () => {
+describe('the timeline of a live stream', () => {
   const begun = (): Timeline => new Timeline(media(head(10) + segments(10, 5)), 0, null);
 
-  it('leaves segments where they were when the window moves on', () => {
+  it('keeps segment positions when the window slides', () => {
     const timeline = begun();
     expect(timeline.startOf(13)).toBe(12);
     expect(timeline.update(media(head(12) + segments(12, 5)), 4000)).toBe('new');
@@ -103,7 +103,7 @@ describe('the time line of a live stream', () => {
     expect(timeline.pieceAt(28, true)).toBeNull();
   });
 
-  it('goes by the clock when nothing of the last playlist is left, or the numbers begin anew', () => {
+  it('falls back to the clock when playlists do not overlap or the sequence numbers restart', () => {
     const [slept, restarted] = [begun(), begun()];
     slept.update(media(head(40) + segments(40, 5)), 120_000);
     expect(restarted.update(media(head(0) + segments(0, 2)), 12_000)).toBe('stale');
@@ -112,7 +112,7 @@ describe('the time line of a live stream', () => {
     expect([restarted.beginS, restarted.edgeS]).toEqual([24, 36]);
   });
 
-  it('puts together what a delta update leaves out, and says when it cannot', () => {
+  it('merges a delta update, and reports when it cannot', () => {
     const delta = `${head(12)}#EXT-X-SERVER-CONTROL:CAN-SKIP-UNTIL=24\n#EXT-X-SKIP:SKIPPED-SEGMENTS=3\n${segments(15, 2)}`;
     const timeline = begun();
     expect(timeline.update(media(delta), 4000)).toBe('new');
@@ -123,7 +123,7 @@ describe('the time line of a live stream', () => {
     expect(other.directives('torn', true)).toBe('');
   });
 
-  it('is looked at again after a segment, or half a target duration when nothing was new', () => {
+  it('is reloaded after one segment, or half a target duration if nothing changed', () => {
     const timeline = begun();
     expect(timeline.update(media(head(10) + segments(10, 5)), 4000)).toBe('stale');
     expect([timeline.reloadMs(0, 'new'), timeline.reloadMs(0, 'stale')]).toEqual([4000, 2000]);
@@ -138,6 +138,6 @@ it.each([
   [{ 'cf-cache-status': 'DYNAMIC' }, false],
   [{ age: '12' }, true],
   [{}, null],
-])('headers %j say whether a cache answered: %s', (headers, expected) => {
+])('headers %j indicate a cache hit: %s', (headers, expected) => {
   expect(fromCache({ headers })).toBe(expected);
 });

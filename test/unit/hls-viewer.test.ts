@@ -1,5 +1,4 @@
-// What a viewer asks of an origin and what it reports, when streams are written as packagers write them and origins fail
-// as origins do.
+// Tests a viewer's requests and reports with realistic packager output and origin failures.
 
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
@@ -8,7 +7,7 @@ import { type Origin, playlist, watch } from '../support/hls-origin.ts';
 const times = (count: number, each: (index: number) => string): string => Array.from({ length: count }, (_, index) => each(index)).join('');
 const nameOf = (path: string): string | undefined => /(\w+)\.m3u8/.exec(path)?.[1];
 
-/** Six segments of 2 s; at first those from 100 on. `shift`: of their media sequence numbers alone. */
+/** Returns a live playlist of six 2 s segments, initially from number 100. `shift` offsets only the media sequence numbers. */
 function live(path: string, atS: number, shift = 0): string | undefined {
   const first = 100 + Math.floor(atS / 2);
   const head = `~TARGETDURATION:2|~MEDIA-SEQUENCE:${first + shift}|~PROGRAM-DATE-TIME:${new Date(first * 2000).toISOString()}|`;
@@ -29,22 +28,22 @@ const WITH_SOUND = sound('a') + variant('v', 1e5, ',AUDIO="a"');
 
 describe('an origin that fails', () => {
   it.each([
-    ['for good', 99, 32],
-    ['for a while', 18, 13],
-  ])('%s is one standstill, however many players give up', async (_, untilS, stoodS) => {
+    ['permanently', 99, 32],
+    ['temporarily', 18, 13],
+  ])('%s counts as one stall, even across player restarts', async (_, untilS, stoodS) => {
     const seen = await watch((path, atS) => (atS > 3 && atS < untilS ? 503 : live(path, atS)), 40);
     expect([seen.stoodS, seen.secondsOf('hls_stall_duration')]).toEqual([stoodS, [stoodS]]);
   });
 
   it.each<[string, Origin, string[], number]>([
-    ['an encoder that stands', (path) => live(path, 0), ['playlist-stale'], 14],
+    ['a stalled encoder', (path) => live(path, 0), ['playlist-stale'], 14],
     ['two frozen caches', (path, atS) => live(path, -2 * (Math.round(atS) % 2)), ['playlist-stale'], 14],
-    ['an old copy for a moment', (path, atS) => live(path, atS > 3 && atS < 5 ? -30 : atS), [], 0],
-    ['numbers that begin anew', (path, atS) => live(path, atS, atS > 3 ? -100 : 0), ['playlist-stale', 'playlist-reset'], 2],
-    ['a playlist caught empty', (path, atS) => (atS > 3 && atS < 5 ? playlist('') : live(path, atS)), ['playlist-malformed'], 0],
+    ['a briefly outdated playlist', (path, atS) => live(path, atS > 3 && atS < 5 ? -30 : atS), [], 0],
+    ['restarted sequence numbers', (path, atS) => live(path, atS, atS > 3 ? -100 : 0), ['playlist-stale', 'playlist-reset'], 2],
+    ['a briefly empty playlist', (path, atS) => (atS > 3 && atS < 5 ? playlist('') : live(path, atS)), ['playlist-malformed'], 0],
     ['one lost segment', (path, atS) => (path === '/m104.ts' ? 404 : live(path, atS)), ['status-404'], 0],
     ['one unanswered request', (path, atS) => (path === '/m106.ts' && atS < 3 ? { afterMs: 1e9 } : live(path, atS)), ['timeout'], 8],
-    ['a rendition that is not there', main(TWO, (path, atS) => (nameOf(path) === 'hi' ? 404 : live(path, atS))), ['status-404'], 0],
+    ['a missing rendition', main(TWO, (path, atS) => (nameOf(path) === 'hi' ? 404 : live(path, atS))), ['status-404'], 0],
     ['ranges that are ignored', (path) => recording(path, '~BYTERANGE:10@0'), ['range-ignored'], 0],
   ])('with %s', async (_, origin, causes, stoodS) => {
     expect(await watch(origin, 20)).toMatchObject({ causes, stoodS });
@@ -52,22 +51,22 @@ describe('an origin that fails', () => {
 
   it.each<[string, Origin, string]>([
     ['empty segments', (path) => recording(path) ?? '', 'not-media'],
-    ['pages for segments', (path) => recording(path) ?? '<html>', 'not-media'],
-    ['nothing but gaps', () => playlist('~GAP|#EXTINF:2,|a.ts|~ENDLIST'), 'playlist-malformed'],
-    ['redirects in a circle', () => ({ status: 302, headers: { location: '/m.m3u8' } }), 'redirect-limit'],
+    ['HTML pages as segments', (path) => recording(path) ?? '<html>', 'not-media'],
+    ['only gaps', () => playlist('~GAP|#EXTINF:2,|a.ts|~ENDLIST'), 'playlist-malformed'],
+    ['a redirect loop', () => ({ status: 302, headers: { location: '/m.m3u8' } }), 'redirect-limit'],
     ['silence', () => ({ afterMs: 1e9 }), 'unanswered'],
-  ])('with %s gives no picture, and the wait counts', async (_, origin, cause) => {
+  ])('with %s shows no frame, and the wait is recorded', async (_, origin, cause) => {
     const { causes, secondsOf, failures } = await watch(origin, 5, { url: 'http://origin.test/m.m3u8?token=secret' });
     expect([causes, secondsOf('hls_first_frame')]).toEqual([[cause], [5]]);
     expect(failures.join()).not.toContain('secret');
   });
 
-  it('is asked again when hls.js asks again, whatever playlists come meanwhile', async () => {
+  it('is retried on the hls.js schedule, regardless of playlist reloads', async () => {
     const { asked } = await watch((path, atS) => live(path, atS) ?? 503, 33);
     expect(asked.filter(({ path }) => path.endsWith('.ts')).map(({ atS }) => Math.round(atS))).toEqual([0, 1, 3, 7, 15, 23, 31]);
   });
 
-  it('at subtitles keeps its viewer', async () => {
+  it('only for subtitles does not stop playback', async () => {
     const text = `~MEDIA:TYPE=SUBTITLES,GROUP-ID="s",NAME="en",URI="s.m3u8"|${variant('v', 1e5, ',SUBTITLES="s"')}`;
     const seen = await watch(
       main(text, (path, atS) => (path.startsWith('/s') ? 404 : live(path, atS))),
@@ -78,32 +77,40 @@ describe('an origin that fails', () => {
   });
 });
 
-describe('what is loaded', () => {
+describe('the loaded media', () => {
   const sections = '~MAP:URI="init.ts"';
   it.each<[string, Origin, string]>([
-    ['sound that is no default', main(WITH_SOUND), 'a103 a104 a105 v103 v104 v105'],
-    ['sound with other numbers', main(WITH_SOUND, (path) => live(path, 0, nameOf(path) === 'a' ? -2 : 0)), 'a103 a104 a105 v103 v104 v105'],
+    ['a non-default audio track', main(WITH_SOUND), 'a103 a104 a105 v103 v104 v105'],
+    [
+      'audio with different sequence numbers',
+      main(WITH_SOUND, (path) => live(path, 0, nameOf(path) === 'a' ? -2 : 0)),
+      'a103 a104 a105 v103 v104 v105',
+    ],
     [
       'the same in a recording',
       main(WITH_SOUND, (path) => recording(path, nameOf(path) === 'v' ? '~MEDIA-SEQUENCE:1' : '')),
       'a0 a1 a2 v0 v1 v2',
     ],
-    ['sound that is the variant itself', main(sound('a') + variant('a', 1e5, ',AUDIO="a"')), 'a103 a104 a105'],
-    ['renditions that are cut a little apart', main(TWO, (path) => recording(path, '', nameOf(path) === 'hi' ? 2.005 : 2)), 'hi1 hi2 lo0'],
+    ['audio that is the variant itself', main(sound('a') + variant('a', 1e5, ',AUDIO="a"')), 'a103 a104 a105'],
     [
-      'sections of one name',
+      'renditions with slightly different segment boundaries',
+      main(TWO, (path) => recording(path, '', nameOf(path) === 'hi' ? 2.005 : 2)),
+      'hi1 hi2 lo0',
+    ],
+    [
+      'initialization sections with the same name',
       main(variant('l/p', 1e5) + variant('h/p', 1e6), (path) => recording(path, sections)),
       'h/init h/p1 h/p2 l/init l/p0',
     ],
     ['two codecs', main(variant('v', 1e5, ',CODECS="avc1.6"') + variant('w', 1e6, ',CODECS="hvc1.2"')), 'v103 v104 v105'],
     [
-      'high peaks',
+      'high peak bitrates',
       main(variant('v', 1e5) + variant('w', 1e12, ',AVERAGE-BANDWIDTH=1000000'), (path) => recording(path)?.replace(':2,', ':5,')),
       'v0 w1 w2',
     ],
     ['a start beyond the end', main(`~START:TIME-OFFSET=99|${TWO}`, (path) => recording(path)), 'lo2'],
-    ['a great age', (path) => ({ body: live(path, 0) ?? 'G', headers: { age: '300' } }), 'm104 m105'],
-    ['packed playlists', (path) => ({ body: gzipSync(recording(path) ?? 'G'), headers: { 'content-encoding': 'gzip' } }), 'm0 m1 m2'],
+    ['a large Age header', (path) => ({ body: live(path, 0) ?? 'G', headers: { age: '300' } }), 'm104 m105'],
+    ['compressed playlists', (path) => ({ body: gzipSync(recording(path) ?? 'G'), headers: { 'content-encoding': 'gzip' } }), 'm0 m1 m2'],
   ])('of a stream with %s', async (_, origin, expected) => {
     const { paths, failures } = await watch(origin, 1);
     const names = paths(/\.ts/).map((path) => path.slice(1, -3));
@@ -112,8 +119,8 @@ describe('what is loaded', () => {
 
   it.each([
     ['a better variant', 1e6, 99],
-    ['the spare, when its own fails', 1e5, 3],
-  ])('is the sound of %s', async (_, bps, failsS) => {
+    ['the backup, when the primary fails', 1e5, 3],
+  ])('includes the audio of %s', async (_, bps, failsS) => {
     const text = sound('b') + WITH_SOUND + variant('w', bps, ',AUDIO="b"');
     const { paths, stoodS } = await watch(
       main(text, (path, atS) => (atS > failsS && path.startsWith('/a') ? 404 : live(path, atS))),
@@ -122,19 +129,19 @@ describe('what is loaded', () => {
     expect([paths(/110/).sort(), stoodS]).toEqual([['/b110.ts', '/w110.ts'], 0]);
   });
 
-  it('is said when the wanted sound is not there', async () => {
+  it('is reported when the requested audio track does not exist', async () => {
     const { failures } = await watch(main(WITH_SOUND), 1, { audio: 'fr' });
-    expect(failures).toEqual(["track-unknown: audio: fr is wanted, and the stream has Director's"]);
+    expect(failures).toEqual(["track-unknown: audio: fr was requested, but the stream offers Director's"]);
   });
 
-  it('has variables filled in, and a token once', async () => {
+  it('has variables substituted, and the token only once', async () => {
     const media = playlist('~DEFINE:IMPORT="t"|~DEFINE:NAME="n",VALUE="x"|#EXTINF:2,|{$n}.ts?t={$t}|~ENDLIST');
     const origin = main(`~DEFINE:QUERYPARAM="t"|${variant('{$t}/v', 1)}`, (path) => nameOf(path) && media);
     const { paths } = await watch(origin, 1, { url: 'http://origin.test/m.m3u8?t=1&u=2', keepQuery: true });
     expect(paths(/./)).toEqual(['/m.m3u8?t=1&u=2', '/1/v.m3u8?t=1&u=2', '/1/x.ts?t=1&u=2']);
   });
 
-  it("has the scenario's agent, and the address's login for its own host alone", async () => {
+  it("is requested with the scenario's user agent, and with URL credentials only on the same host", async () => {
     const options = { url: 'http://u:p@origin.test/m.m3u8', headers: { 'User-Agent': 'mine' } };
     const { asked } = await watch(main(variant('http://other.test/v', 1)), 1, options);
     expect(asked.slice(0, 2).map(({ headers }) => headers.join(' '))).toEqual([
@@ -150,7 +157,7 @@ describe('what is loaded', () => {
     expect(ended).toMatchObject({ end: 'over', causes: ['stream-ended'] });
   });
 
-  it('of a low-latency stream is each part once, though lengths are rounded and hints refused', async () => {
+  it('of a low-latency stream has each part once, despite rounded durations and rejected preload hints', async () => {
     const parts = (segment: number, count: number): string =>
       times(count, (part) => `~PART:DURATION=0.5,URI="${segment}.${part}.ts"${part % 2 === 0 ? ',INDEPENDENT=YES' : ''}|`);
     const origin: Origin = (path, atS) => {
