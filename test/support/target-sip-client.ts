@@ -1,5 +1,5 @@
-// A SIP client on real sockets for the tests of the embedded target: it sends text, keeps what comes, and waits for
-// what is sure to come.
+// A SIP client on real sockets for tests of the embedded target. It sends raw text, records the messages it receives,
+// and waits for expected ones.
 
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -9,12 +9,12 @@ import { until } from './until.ts';
 
 export interface SipClient {
   readonly transport: 'UDP' | 'TCP';
-  /** As Via and Contact say it. */
+  /** The local address, as used in Via and Contact. */
   readonly local: string;
   readonly received: Received[];
   send(bytes: string | Uint8Array): void;
   request(method: string, parts: Parts): void;
-  /** The first message that fits, waited for. */
+  /** Waits for the first matching message. */
   next(what: string, isIt: (message: Received) => boolean): Promise<Received>;
   status(status: number, method: string, callId: string): Promise<Received>;
   isClosed(): boolean;
@@ -24,7 +24,7 @@ export interface SipClient {
 const stateOf = (transport: 'UDP' | 'TCP', local: string, send: SipClient['send']) => {
   const received: Received[] = [];
   async function next(what: string, isIt: (message: Received) => boolean): Promise<Received> {
-    await until(`${what} comes`, () => received.some(isIt));
+    await until(`${what} arrives`, () => received.some(isIt));
     return received.find(isIt)!;
   }
   return {
@@ -94,7 +94,7 @@ export async function mediaSocket(): Promise<MediaSocket> {
   return { port: socket.address().port, socket, received };
 }
 
-/** A call that is up; `mediaPort` is the bridge's. */
+/** Establishes a call. `mediaPort` is the bridge's RTP port. */
 export async function callIn(
   client: SipClient,
   uri: string,

@@ -1,5 +1,5 @@
-// The target's SIP side without sockets and on a clock moved by hand: messages go in as text, what is sent is kept.
-// Media runs over an in-memory network.
+// Runs the embedded target's SIP server without sockets and on a manual clock. Messages go in as text, sent messages
+// are recorded, and media uses an in-memory network.
 
 import type { NetAddress, UdpNetwork, UdpSocketInit } from '../../node/media/udp.ts';
 import { parseSip } from '../../node/wire/sip/parse.ts';
@@ -14,7 +14,7 @@ import type { Flow } from '../../tools/target/sip/flow.ts';
 import { type Parts, type Received, readMessage, requestText } from './target-sip-messages.ts';
 
 export interface LabClock extends Clock {
-  /** Moves time on, running what is due in its order, with a turn for promises after each. */
+  /** Advances time and runs the due timers in order, letting promises settle after each. */
   advance(ms: number): Promise<void>;
   timers(): number;
 }
@@ -121,7 +121,7 @@ export interface Lab {
   network: LabNetwork;
   meeting: Meeting;
   uri: string;
-  /** All that was sent to the caller, in order. */
+  /** All messages sent to the caller, in order. */
   sent: Received[];
   flow: Flow;
   receive(text: string): Promise<void>;
@@ -176,7 +176,7 @@ export function createLab(options: Partial<TargetOptions> = {}, transport: 'UDP'
   };
 }
 
-/** A call that is answered and acknowledged; returns our tag. */
+/** Establishes a call that is answered and, by default, acknowledged. Returns the target's To tag. */
 export async function answered(lab: Lab, callId: string, parts: Pick<Parts, 'headers' | 'body'>, isAcknowledged = true): Promise<string> {
   await lab.request('INVITE', { callId, ...parts });
   const ok = lab.last();

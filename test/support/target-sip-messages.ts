@@ -1,10 +1,10 @@
-// SIP as the tests of the embedded target speak it: written and read by hand, with nothing of our parsers, serialisers
-// and user agents.
+// Builds and parses SIP, SDP and RTP for tests of the embedded target, independently of the product's parsers,
+// serializers and user agents.
 
 export interface Received {
   /** Status of a response, 0 for a request. */
   status: number;
-  /** Method of a request, that of CSeq for a response. */
+  /** Method of a request, or the CSeq method of a response. */
   method: string;
   start: string;
   headers: Map<string, string[]>;
@@ -12,7 +12,7 @@ export interface Received {
   text: string;
 }
 
-/** Reads one whole message. */
+/** Parses one complete message. */
 export function readMessage(text: string): Received {
   const [head = '', ...rest] = text.split('\r\n\r\n');
   const [start = '', ...lines] = head.split('\r\n');
@@ -36,9 +36,9 @@ export interface Parts {
   cseq?: number;
   fromTag?: string;
   toTag?: string;
-  /** Default: one of its own for each Call-ID, CSeq and method, as a client that does not retransmit has. */
+  /** Defaults to a unique branch per Call-ID, CSeq and method, as for a client that does not retransmit. */
   branch?: string;
-  /** Where responses go and calls come from. */
+  /** The Via address, which is the source of requests and the destination of responses. */
   via?: string;
   transport?: 'UDP' | 'TCP';
   to?: string;
@@ -46,7 +46,7 @@ export interface Parts {
   body?: string;
 }
 
-/** A request with all that RFC 3261, 8.1.1, wants; `headers` are whole lines. */
+/** Builds a request with all the headers that RFC 3261, 8.1.1 requires. `headers` are complete header lines. */
 export function requestText(method: string, parts: Parts): string {
   const { uri, callId, cseq = 1, fromTag = 'me', toTag = '', via = '192.0.2.9:5060', transport = 'UDP', headers = [], body = '' } = parts;
   const branch = parts.branch ?? `z9hG4bK-${callId}-${cseq}-${method === 'CANCEL' ? 'INVITE' : method}`;
@@ -67,9 +67,9 @@ export function requestText(method: string, parts: Parts): string {
 export interface SdpParts {
   host?: string;
   port?: number;
-  /** Further lines of the audio section. */
+  /** Additional lines for the audio section. */
   audio?: readonly string[];
-  /** Whole lines behind it. */
+  /** Lines that follow the audio section. */
   more?: readonly string[];
   formats?: string;
   protocol?: string;
@@ -129,7 +129,7 @@ export function rtp({
   return Buffer.concat([packet, payload]);
 }
 
-/** The three packets or so that tell of one key (RFC 4733, 2.3). */
+/** Builds the three packets of one DTMF event (RFC 4733, 2.3). */
 export function keyPackets(digit: string, sequence: number, timestamp: number): Buffer[] {
   const event = '0123456789*#ABCD'.indexOf(digit);
   return [0, 1, 2].map((step) => {
@@ -138,7 +138,7 @@ export function keyPackets(digit: string, sequence: number, timestamp: number): 
   });
 }
 
-/** A sender report with this NTP time, and nothing else in it (RFC 3550, 6.4.1). */
+/** Builds a sender report with this NTP timestamp and all other fields zero (RFC 3550, 6.4.1). */
 export function senderReport(ssrc: number, seconds: number, fraction: number): Buffer {
   const report = Buffer.alloc(28);
   report.writeUInt32BE(0x80c80006, 0);

@@ -1,9 +1,10 @@
-// Just enough of a terminal to see what a live board leaves on the screen: lines, cursor up, clear to the end of line
-// and screen, hidden cursor. Anything else is refused, so that a driver cannot use what this does not understand.
+// A minimal terminal emulator that shows what a live dashboard leaves on the screen. It supports lines, cursor up,
+// erase to the end of the line or screen, and hiding the cursor. Any other sequence throws, so that a driver cannot use
+// one that is not emulated.
 
 export interface TinyTerminal {
   readonly write: (text: string) => void;
-  /** Lines from the top, without colours and trailing blanks. */
+  /** Lines from the top, without colors and trailing spaces. */
   readonly screen: () => string[];
   readonly isCursorHidden: () => boolean;
 }

@@ -1,9 +1,9 @@
-// The clock that endpoints wait on, turned by a test: what is due on the way fires in its order, and whoever waited for
-// it gets its turn before time goes on.
+// An endpoint clock that a test advances manually. Due timers fire in order, and their continuations run before time
+// advances further.
 
 import type { Clock, TimerEntry } from '../../node/base/clock.ts';
 
-/** Promises that wait for each other, at most. */
+/** Maximum length of a promise chain that settles between timers. */
 const TURNS = 30;
 
 export class TurnedClock implements Clock {

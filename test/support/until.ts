@@ -1,7 +1,7 @@
-// Waiting for something that other parties do: polls a predicate and fails with its description when the bound has
-// passed. The bound only says when to give up on a broken program; no test passes or fails by how fast the machine is.
+// Polls a predicate until it holds, and fails with its description after a timeout. The timeout only detects a broken
+// program; no test depends on the speed of the machine.
 
-/** What comes soon is seen soon; what takes seconds must not be slowed down by questions. */
+/** Polling backs off, so that quick changes are seen quickly and slow operations are not slowed down. */
 const STEP_MS_FIRST = 10;
 const STEP_MS_MAX = 100;
 

@@ -1,6 +1,6 @@
-// Three vendors on one machine, as network namespaces behind one router: two whose machines have addresses of their
-// own, and one whose machines are behind a NAT that lets nothing in. Needs root, iproute2 and nftables. Everything has
-// a name of this process, so that two labs do not meet, and is taken away by `close`.
+// Simulates three providers on one machine as network namespaces behind one router: two with routable addresses, and
+// one behind a NAT that blocks inbound connections. Requires root, iproute2 and nftables. All names include the process
+// ID so that parallel tests do not collide, and `close` removes everything.
 
 import { execFileSync } from 'node:child_process';
 import { needsOwnNetwork } from './own-network.ts';
@@ -10,11 +10,11 @@ export const VENDORS = ['alder', 'birch', 'cedar'] as const;
 export type Vendor = (typeof VENDORS)[number];
 
 export interface VendorLab {
-  /** What the machines of every vendor reach, on the router. */
+  /** The router's address, which the instances of every provider can reach. */
   readonly routerAddress: string;
-  /** Null for the vendor behind NAT. */
+  /** Returns null for the provider behind the NAT. */
   addressOf(vendor: Vendor): string | null;
-  /** The words before a command that make it run on a machine of this vendor. */
+  /** Returns the command prefix that runs a command in this provider's network. */
   inside(vendor: Vendor): readonly string[];
   close(): void;
 }
@@ -29,7 +29,7 @@ function ip(...words: string[]): void {
   execFileSync('ip', words, { stdio: ['ignore', 'ignore', 'pipe'] });
 }
 
-/** A cable between two namespaces; `index` chooses the subnet 10.91.INDEX.0/24, whose .1 is `from` and .2 is `to`. */
+/** Connects two namespaces with a veth pair. In the /24 `subnet`, `from` gets .1 and `to` gets .2. */
 function connect(from: string, to: string, subnet: string): void {
   const here = `${PREFIX.slice(-6)}${subnet.split('.')[2]}a`;
   const there = `${PREFIX.slice(-6)}${subnet.split('.')[2]}b`;
@@ -53,7 +53,7 @@ export function openVendorLab(): VendorLab {
       try {
         ip('netns', 'delete', space);
       } catch {
-        // It never came to be.
+        // The namespace was never created.
       }
     }
   };
@@ -68,8 +68,7 @@ export function openVendorLab(): VendorLab {
     connect(router, nat, '10.91.3');
     connect(nat, nameOf('cedar'), '10.91.4');
     for (const space of [router, nat]) execFileSync('ip', ['netns', 'exec', space, 'sh', '-c', 'echo 1 > /proc/sys/net/ipv4/ip_forward']);
-    // The NAT: its machines share its address, and nothing that they did not ask for gets in. The router knows no way
-    // to them.
+    // The instances behind the NAT share its address, and unsolicited packets are dropped. The router has no route to them.
     const rules = `table ip lab {
   chain out { type nat hook postrouting priority srcnat; ip saddr 10.91.4.0/24 masquerade; }
   chain in { type filter hook forward priority filter; policy drop; ip saddr 10.91.4.0/24 accept; ct state established,related accept; }
@@ -87,5 +86,5 @@ export function openVendorLab(): VendorLab {
   };
 }
 
-/** The words that make a command run on the router. */
+/** Returns the command prefix that runs a command on the router. */
 export const onRouter = (): readonly string[] => ['ip', 'netns', 'exec', nameOf('r')];

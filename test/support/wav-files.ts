@@ -1,4 +1,5 @@
-// WAV files made byte by byte: any format, rate and width, with the chunks and sizes that recorders write.
+// Builds WAV files byte by byte in any format, sample rate and bit depth, with the chunks and sizes that real recorders
+// write.
 
 export interface WavRecipe {
   readonly code?: number;

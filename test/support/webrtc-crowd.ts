@@ -1,5 +1,5 @@
-// Some participants of the type `webrtc` with one behaviour, as a test starts them, waits for their figures and sends
-// them home. They are gone when the test is over.
+// Starts several `webrtc` participants with the same behavior, and lets a test wait for their metrics and make them
+// leave. They are stopped when the test finishes.
 
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished } from 'vitest';
@@ -26,7 +26,7 @@ export async function startCrowd(behavior: object, count = 1, name = 'people', t
     return harness.recorded.get(`webrtc_${series}`) ?? [];
   };
   const troubles = (): string[] => [...harness.failures, ...harness.broken, ...harness.complaints];
-  /** Fails at the first trouble. */
+  /** Waits for a condition, and fails on the first error. */
   const reaches = async (what: string, isReached: () => boolean | Promise<boolean>): Promise<void> => {
     await until(what, () => troubles().length > 0 || isReached());
     expect(troubles()).toEqual([]);
@@ -45,7 +45,7 @@ export async function startCrowd(behavior: object, count = 1, name = 'people', t
     sum: (series: string) => values(series).reduce((sum, value) => sum + value, 0),
     causes: () => harness.failures.map((failure) => failure.split(': ')[0]),
     records: (series: string, times = 1) => reaches(`${series} has ${times} values`, () => values(series).length >= times),
-    getsIn: () => reaches('all are in', () => harness.joined() === count),
+    getsIn: () => reaches('all participants have joined', () => harness.joined() === count),
     async leavesWell() {
       await leave();
       expect([troubles(), harness.joined()]).toEqual([[], count]);
@@ -53,7 +53,7 @@ export async function startCrowd(behavior: object, count = 1, name = 'people', t
   };
 }
 
-/** The behaviour that the manual shows with this text in it, aimed at these targets. */
+/** Returns the behavior of the manual's example that contains `text`, with the given targets filled in. */
 export function behaviorOfManual(text: string, targets: Readonly<Record<string, string>>): object {
   const manual = readFileSync(new URL('../../docs/endpoints/webrtc.md', import.meta.url), 'utf8');
   const block = blocksOf(manual).find((each) => each.text.includes(text))?.text ?? '';

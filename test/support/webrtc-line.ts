@@ -1,4 +1,5 @@
-// Two peer connections on a line that a test shapes (delay, rate, loss), in time that it turns: no socket and no cipher.
+// Connects two peer connections over a simulated link whose delay, rate and loss the test controls. Uses a manual
+// clock, and no sockets or encryption.
 
 import { createRng } from '../../node/base/rng.ts';
 import type { Recorder, Tags } from '../../node/report/stats-types.ts';
@@ -38,7 +39,7 @@ export function createLine(sends: Profile) {
   const out = new Uint8Array(1_400);
   let underway: { readonly atMs: number; readonly arrive: () => void }[] = [];
   let freeMs = 0;
-  /** Of RTP from the publisher. `extraMs`: Infinity loses the packet. */
+  /** Applies to RTP from the publisher. An `extraMs` of Infinity drops the packet. */
   const shape = { rateBps: Number.POSITIVE_INFINITY, extraMs: (_packet: Buffer): number => 0, drops: 0 };
   const sent = { rtp: [] as Buffer[], rtcp: [] as Buffer[] };
 
@@ -111,12 +112,12 @@ export function createLine(sends: Profile) {
     sent,
     schedule,
     nowMs: clock.nowMs,
-    /** The viewer offers, as with WHEP. `edit` gets both descriptions on their way. */
+    /** The viewer makes the offer, as in WHEP. `edit` can modify both descriptions in transit. */
     async connect(edit: (sdp: string) => string = (sdp) => sdp): Promise<void> {
       viewer.peer.takeAnswer(edit((await publisher.peer.answer(edit((await viewer.peer.offer()) ?? ''))) ?? ''));
       for (const { peer } of [viewer, publisher]) peer.secured(nowMs);
     },
-    /** A long step is a generator that stands still. */
+    /** Advances time. A long step simulates a stalled generator. */
     play(forMs: number, stepMs = STEP_MS): void {
       for (const untilMs = nowMs + forMs; nowMs < untilMs; ) {
         nowMs += stepMs;

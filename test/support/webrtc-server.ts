@@ -1,5 +1,5 @@
-// The media side of servers that tests write for a signalling: peer connections on loopback that send a small profile to
-// whoever asks, and take what they are sent.
+// The media side of mock signaling servers: peer connections on loopback that send a small media profile and accept
+// whatever they receive.
 
 import { monotonicNowMs } from '../../node/adapters/clock.ts';
 import { createRng } from '../../node/base/rng.ts';

@@ -1,4 +1,4 @@
-// Windows for tests of statistics, made the way a worker makes them: samples recorded, deltas taken.
+// Builds windows for statistics tests the way a worker does, by recording samples and taking a snapshot.
 
 import { createStatistics } from '../../node/report/stats.ts';
 import type { ErrorCount, GroupLoad, Window } from '../../node/report/stats-types.ts';

@@ -1,5 +1,5 @@
-// One example of every entry and message of the wire, with every field filled. The golden fixture and the fuzz tests
-// start from them.
+// One example of every log entry and message in the wire protocol, with all fields set. They are the input of the
+// golden fixture and the fuzz tests.
 
 import { identityFromSeed } from '../../node/adapters/identity.ts';
 import {

@@ -1,5 +1,6 @@
-// A worker inside the test's own process: the real host, timers, registry and endpoint types; only the process and its
-// channel are missing. Tests speak worker/protocol.ts to it and read what it says, deltas added up.
+// Runs a worker inside the test process, with the real host, timers, registry and endpoint types, but without a child
+// process and its IPC channel. Tests send it the messages of worker/protocol.ts and read its output, with deltas
+// summed.
 
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +20,7 @@ export interface WorkerLab {
   readonly host: WorkerHost;
   readonly sent: FromWorker[];
   readonly shards: readonly Shard[];
-  /** Waits until a message for which `is` holds has been said, and gives it. */
+  /** Waits until the worker has sent a message for which `is` holds, and returns it. */
   readonly said: <T extends FromWorker['type']>(
     type: T,
     is?: (message: Extract<FromWorker, { type: T }>) => boolean,
@@ -122,7 +123,7 @@ export async function startLab({ scenario, targets, scenarioFolder = tmpdir(), v
   };
 }
 
-/** All series of a metric that carry the tags, as one. */
+/** Merges all series of a metric that have the given tags. */
 function sumOf(all: readonly Series[], name: string, tags: Record<string, string>): SeriesData | undefined {
   const fitting = all.filter(
     ({ metric, tags: own }) => metric === name && Object.entries(tags).every(([tag, value]) => own[tag] === value),

@@ -1,11 +1,11 @@
-// Media quality over time, where streams take turns to be judged.
+// Tests media quality over time when streams are scored in different seconds.
 
 import { expect, it } from 'vitest';
 import { qualityOf } from '../../node/report/analysis/quality.ts';
 import { createStatistics } from '../../node/report/stats.ts';
 import { addToTimeline, createTimeline } from '../../node/report/timeline.ts';
 
-it('is level while a good and a poor stream are judged in different seconds, and has a gap where none was', () => {
+it('stays level when a good and a poor stream are scored in different seconds, and has a gap where none was scored', () => {
   const timeline = createTimeline({ pointsMax: 100 });
   const judge = (second: number, mos: number, lost: number): void => {
     const statistics = createStatistics();

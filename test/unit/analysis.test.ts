@@ -35,7 +35,7 @@ function meetingRows(hit: readonly number[], mosByMeeting: Readonly<Record<numbe
   return sessions.takeMeetings();
 }
 
-/** Ten seconds of a node, the fourth and fifth with trouble, the last two with these scores. */
+/** Ten seconds of one node. The fourth and fifth have errors, and the last two have the given scores. */
 const recordsOf = (node: string, offMs = 0, mosByMeeting = {}): Uint8Array[] =>
   Array.from({ length: 10 }, (_, index) => {
     const number = index + 1;
@@ -64,7 +64,7 @@ const records = recordsOf('a');
 const { run, analysis: sound } = await read(records);
 
 describe('the analysis', () => {
-  it('says who failed, in which meetings, and when the generator was busy', () => {
+  it('reports what failed, in which meetings, and when the generator was busy', () => {
     const span = { fromMs: 3000, toMs: 5000 };
     expect(sound).toMatchObject({
       missing: [],
@@ -82,7 +82,7 @@ describe('the analysis', () => {
     });
   });
 
-  it('ranks meetings by poor media too, in whatever order windows come', async () => {
+  it('also ranks meetings by poor media, regardless of window order', async () => {
     const scored = recordsOf('a', 0, { 0: 1.5, 2: 3.5, 7: 4.4 });
     const { meetings } = (await read(scored)).analysis;
     expect(meetings).toMatchObject({ troubled: 2, poor: 2, worst: [{ meeting: 0, troubledMs: 0 }, { meeting: 2 }, { meeting: 7 }] });
@@ -96,35 +96,35 @@ describe('the analysis', () => {
     expect((await read(scored.toReversed())).analysis.meetings).toEqual(meetings);
   });
 
-  it('counts all of thousands of poor meetings, finds the worst, and keeps them out of summary and timeline', async () => {
+  it('counts thousands of poor meetings, finds the worst, and keeps them out of the summary and timeline', async () => {
     const { meetings, summary, timeline } = (await read(recordsOf('a', 0, { ...Array(2000).fill(3.5), 1999: 1, 0: 4, 2: 4, 7: 4 })))
       .analysis;
     expect([meetings.poor, meetings.worst.length, meetings.worst[0]?.meeting]).toEqual([1997, 10, 1999]);
     expect([summary, timeline]).toEqual([sound.summary, sound.timeline]);
   });
 
-  it('is as its JSON Schema says, which leaves room for later fields', async () => {
+  it('conforms to its JSON Schema, which allows additional fields', async () => {
     const written = JSON.parse(JSON.stringify((await read(recordsOf('a', 0, { 0: 2 }).slice(1))).analysis));
     expect(analysisSchema.safeParse(written).error).toBeUndefined();
     const isValid = new Ajv2020({ validateSchema: false, code: { optimize: false } }).compile(describeAnalysis());
     expect([written, { ...written, later: 1 }, { ...written, meetings: {} }].map((each) => isValid(each))).toEqual([true, true, false]);
   });
 
-  it('hides the secrets of addresses', () => {
+  it('redacts secrets in URLs', () => {
     expect(sound.summary.errors.causes[0]?.example).toBe('ws://...@a/?page=2&apiKey=...');
   });
 
-  it('is the same from reordered and repeated windows', async () => {
+  it('is the same for reordered and duplicate windows', async () => {
     const { analysis } = await read([...records.toReversed(), ...records]);
     expect(analysis).toEqual({ ...sound, summary: { ...sound.summary, integrity: { ...sound.summary.integrity, duplicates: 10 } } });
   });
 
   it.each([
     ['missing', records.toSpliced(2, 3), 2, 3],
-    ['cut off', [...records.slice(0, 8), records[8]!.subarray(0, 30)], 8, 2],
+    ['truncated', [...records.slice(0, 8), records[8]!.subarray(0, 30)], 8, 2],
     ['overwritten', records.toSpliced(2, 2, Buffer.alloc(99, 0x83)), 2, 2],
-    ['zeros up to the edge of what is read at once', records.toSpliced(0, 1, Buffer.alloc(256 * 1024 - 20)), 0, 1],
-  ])('names the gap of windows that are %s, and keeps the rest', async (_how, parts, fromS, seconds) => {
+    ['zeros up to the end of the read buffer', records.toSpliced(0, 1, Buffer.alloc(256 * 1024 - 20)), 0, 1],
+  ])('reports the gap for windows that are %s, and keeps the rest', async (_how, parts, fromS, seconds) => {
     const { missing, summary } = (await read(parts)).analysis;
     const text = expect.stringContaining(`anna are missing for ${seconds}`);
     expect(missing.at(-1)).toEqual({ text, fromMs: fromS * 1000, toMs: (fromS + seconds) * 1000 });
@@ -134,15 +134,15 @@ describe('the analysis', () => {
   it.each([
     ['other nodes', recordsOf('b')],
     ['the same node', recordsOf('a', -HOUR_MS)],
-  ])('leaves out another run of %s', async (_who, others) => {
-    const missing = [{ text: 'left out as not of this run: 10 windows', fromMs: null, toMs: null }];
+  ])('ignores another run of %s', async (_who, others) => {
+    const missing = [{ text: 'ignored because they belong to another run: 10 windows', fromMs: null, toMs: null }];
     expect((await read([...others, ...records])).analysis).toEqual({ ...sound, missing });
   });
 
   it.each([
-    [HOUR_MS, 'the clock of anna was off for 4'],
-    [-3000, 'the clock of anna leapt back by 3'],
-  ])('counts what a clock that was off by %d ms measured, and says so', async (offMs, text) => {
+    [HOUR_MS, 'the clock of anna was wrong for 4'],
+    [-3000, 'the clock of anna jumped back by 3'],
+  ])('counts measurements from a clock that was off by %d ms, and reports it', async (offMs, text) => {
     const { missing, summary, timeline } = (await read([...records.slice(0, 6), ...recordsOf('a', offMs).slice(6)])).analysis;
     expect(missing[0]?.text).toContain(text);
     expect(summary.integrity.windows).toBe(10);
@@ -150,8 +150,8 @@ describe('the analysis', () => {
   });
 });
 
-describe('files for other tools', () => {
-  it('has an interval log that hdr-histogram-js reads', () => {
+describe('exports', () => {
+  it('writes an interval log that hdr-histogram-js can read', () => {
     const reader = new HistogramLogReader([...hlogLines(run, deflateSync)].join('\n'));
     for (let second = 0; second < 10; second++) {
       const { tag, totalCount, maxValue, startTimeStampMsec } = reader.nextIntervalHistogram()!;
@@ -161,7 +161,7 @@ describe('files for other tools', () => {
     expect(reader.nextIntervalHistogram()).toBeNull();
   });
 
-  it('has rows by the second, in which no text is a formula', () => {
+  it('writes per-second CSV rows in which no text is a formula', () => {
     const rows = ['4,http_req_duration,viewers,2,1,2,2,2,,,1', '5,ep_active,viewers,,,,,,,5,0'];
     expect([...csvLines(sound)]).toEqual(expect.arrayContaining(rows));
     expect(['=A1', '-1+A1', '-1.5', 'a,"b"'].map(csvField)).toEqual(["'=A1", "'-1+A1", '-1.5', '"a,""b"""']);
@@ -173,7 +173,7 @@ it.each([
   ['s.yaml -e meetings=2 -e pin=12 -e room=4711 -e users=me:pw', 's.yaml -e meetings=2 -e pin=... -e room=... -e users=...'],
   ['https://me:secret@shop.example/secret?key=secret --users 3', 'https://shop.example/... --users 3'],
   ['s.yaml --out influx=http://me:secret@db --password --secret', 's.yaml --out influx=... --password ...'],
-])('tells how to run %s again without its secrets', (given, shown) => {
+])('shows how to rerun %s without its secrets', (given, shown) => {
   const words = given.split(' ');
   keepStarted(folder, 'run', words[0]!, words, { nodes: 2 });
   expect(reproductionOf(folder, null).command).toBe(`quilt-swarm run ${shown} -n 2`);

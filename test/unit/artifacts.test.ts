@@ -1,5 +1,5 @@
-// The decisions behind artifacts, as tables and properties: addresses and keys, when a segment is due, what a resumed
-// upload may skip, what the ledger of a dead node says, how a pace spreads bytes, and what a manifest finds missing.
+// Table and property tests for the artifact logic: store addresses and keys, when a segment is due, which parts a
+// resumed upload may skip, recovery from a crashed node's ledger, upload pacing, and gap detection in the manifest.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -25,7 +25,7 @@ describe('addresses and keys', () => {
     ['s3://bucket', { kind: 's3', bucket: 'bucket', prefix: '' }],
     ['s3://bucket/', { kind: 's3', bucket: 'bucket', prefix: '' }],
     ['s3://my-bucket.x/a/b/', { kind: 's3', bucket: 'my-bucket.x', prefix: 'a/b/' }],
-  ])('reads %s', (text, value) => {
+  ])('parses %s', (text, value) => {
     expect(parseStoreAddress(text)).toEqual({ ok: true, value });
   });
 
@@ -42,13 +42,13 @@ describe('addresses and keys', () => {
     's3://bucket//x',
     'gs://bucket',
     `s3://bucket/${'x'.repeat(250)}`,
-  ])('refuses %j with what to write', (text) => {
+  ])('rejects %j with a hint', (text) => {
     const result = parseStoreAddress(text);
     expect(result).toMatchObject({ ok: false, problems: [{ code: 'QUILT_STORE_ADDRESS' }] });
     expect(result.ok ? '' : result.problems[0]?.hint).not.toBe('');
   });
 
-  it('makes a key of any file name, and of no two the same', () => {
+  it('maps every file name to a distinct valid key', () => {
     const segment = fc
       .string({ minLength: 1, maxLength: 20, unit: 'binary' })
       .filter((text) => !/[/\0]/.test(text) && text !== '.' && text !== '..');
@@ -64,8 +64,8 @@ describe('addresses and keys', () => {
 describe('segments', () => {
   const rules = { segmentBytes: 100, ageMsMax: 1000 };
   it.each([
-    ['nothing new', { sizeBytes: 50, takenBytes: 50, waitingSinceMs: 0, isClosed: true }, 0],
-    ['too little, too young', { sizeBytes: 149, takenBytes: 50, waitingSinceMs: 1, isClosed: false }, 0],
+    ['no new data', { sizeBytes: 50, takenBytes: 50, waitingSinceMs: 0, isClosed: true }, 0],
+    ['too small and too recent', { sizeBytes: 149, takenBytes: 50, waitingSinceMs: 1, isClosed: false }, 0],
     ['old enough', { sizeBytes: 60, takenBytes: 50, waitingSinceMs: 0, isClosed: false }, 10],
     ['closed', { sizeBytes: 60, takenBytes: 50, waitingSinceMs: 999, isClosed: true }, 10],
     ['full', { sizeBytes: 1000, takenBytes: 50, waitingSinceMs: 999, isClosed: false }, 100],
@@ -74,14 +74,14 @@ describe('segments', () => {
     expect(bytesDue(rules, source, 1000)).toBe(due);
   });
 
-  it('are named so that they sort by their place', () => {
+  it('are named so that they sort by offset', () => {
     const keys = [0, 9, 10, 123_456_789_012].map((fromByte) => segmentKey('a b/node.log', 0, fromByte, 'zstd'));
     expect([...keys].sort()).toEqual(keys);
     expect(keys[3]).toBe('a=20b/node.log.0000123456789012.zst');
     expect(segmentKey('node.log', 2, 0, 'gzip')).toBe('node.log.g2.0000000000000000.gz');
   });
 
-  it('are made of evidence and never of secrets', () => {
+  it('include artifacts and never secrets', () => {
     expect(['node.log', 'sim/ep1.out', 'x.pcap', 'windows.bin', 'node.log.3'].filter(isEvidence)).toHaveLength(5);
     const secrets = [
       'operator.key',
@@ -98,15 +98,15 @@ describe('segments', () => {
     expect(['node.log.1', 'node.log', 'data.2024', 'data.log.2024'].map(isRotatedAway)).toEqual([true, false, false, false]);
   });
 
-  it('wait longer after each failure, and never longer than a minute', () => {
+  it('back off after each failure, up to one minute', () => {
     expect([1, 2, 3].map((failures) => backOffMs(failures, 0.999999))).toEqual([500, 1000, 2000].map((ms) => expect.closeTo(ms, 0)));
     expect(backOffMs(50, 1)).toBe(60_000);
     expect(backOffMs(50, 0)).toBe(30_000);
   });
 });
 
-describe('the pace', () => {
-  it('lets no more through than its rate and one burst, whatever is asked when', () => {
+describe('pacing', () => {
+  it('never exceeds its rate plus one burst, for any request pattern', () => {
     const asks = fc.array(fc.record({ bytes: fc.integer({ min: 1, max: 100_000 }), idleMs: fc.integer({ min: 0, max: 50 }) }), {
       minLength: 1,
     });
@@ -122,7 +122,7 @@ describe('the pace', () => {
           pace = spent.pace;
           nowMs += spent.waitMs;
           bytes += ask.bytes;
-          // 1000 bytes a millisecond; 100 ms of burst.
+          // 1000 bytes per millisecond, with a 100 ms burst.
           expect(bytes).toBeLessThanOrEqual((nowMs - 1000 + 100) * 1000 + 1);
         }
       }),
@@ -144,32 +144,32 @@ describe('a resumed upload', () => {
   };
   const { version: _version, uploadId: _uploadId, parts: _parts, ...order } = state;
 
-  it('needs the same file, place and parts', () => {
+  it('requires the same file, destination and part size', () => {
     expect(mismatchOf(state, order)).toBeNull();
-    expect(mismatchOf(state, { ...order, key: 'other' })).toContain('another place');
-    expect(mismatchOf(state, { ...order, sizeBytes: 26 })).toContain('changed');
-    expect(mismatchOf(state, { ...order, sha256: 'b'.repeat(64) })).toContain('changed');
-    expect(mismatchOf(state, { ...order, partBytes: 11 })).toContain('another size');
+    expect(mismatchOf(state, { ...order, key: 'other' })).toContain('destination has changed');
+    expect(mismatchOf(state, { ...order, sizeBytes: 26 })).toContain('file has changed');
+    expect(mismatchOf(state, { ...order, sha256: 'b'.repeat(64) })).toContain('file has changed');
+    expect(mismatchOf(state, { ...order, partBytes: 11 })).toContain('part size has changed');
   });
 
-  it('begins again where the store forgot it or cannot list, and cleans up what it may', () => {
+  it('restarts if the store lost the upload or cannot list it, and cleans up where possible', () => {
     expect(planResume(state, { kind: 'gone' })).toMatchObject({ kind: 'fresh', abandonedUploadId: null });
     expect(planResume(state, { kind: 'unlisted', why: 'NotImplemented' })).toMatchObject({ kind: 'fresh', abandonedUploadId: 'u' });
   });
 
   it.each([
-    ['listed under its MD5', [{ number: 1, tag: `"${md5}"`, sizeBytes: 10 }], `"${md5}"`],
-    ['listed under the tag that we recorded, which is no MD5', [{ number: 1, tag: '"encrypted-1"', sizeBytes: 10 }], '"encrypted-1"'],
-    ['listed under another MD5', [{ number: 1, tag: `"${'0'.repeat(32)}"`, sizeBytes: 10 }], null],
-    ['listed under another tag', [{ number: 1, tag: '"encrypted-2"', sizeBytes: 10 }], null],
-    ['listed with another size', [{ number: 1, tag: `"${md5}"`, sizeBytes: 9 }], null],
-    ['not listed, though recorded', [], null],
+    ['listed with its MD5', [{ number: 1, tag: `"${md5}"`, sizeBytes: 10 }], `"${md5}"`],
+    ['listed with the recorded ETag, which is not an MD5', [{ number: 1, tag: '"encrypted-1"', sizeBytes: 10 }], '"encrypted-1"'],
+    ['listed with a different MD5', [{ number: 1, tag: `"${'0'.repeat(32)}"`, sizeBytes: 10 }], null],
+    ['listed with a different ETag', [{ number: 1, tag: '"encrypted-2"', sizeBytes: 10 }], null],
+    ['listed with a different size', [{ number: 1, tag: `"${md5}"`, sizeBytes: 9 }], null],
+    ['recorded but not listed', [], null],
   ])('skips a part only when the store has these bytes: %s', (_title, parts, tag) => {
     const plan = planResume(state, { kind: 'listed', parts });
     expect(tagOfSent(plan, { number: 1, sizeBytes: 10, md5 })).toBe(tag);
   });
 
-  it('reads only state files that are whole', () => {
+  it('parses only complete state files', () => {
     const text = JSON.stringify(state);
     expect(parseUploadState(text)).toEqual(state);
     for (let cut = 0; cut < text.length; cut++) expect(parseUploadState(text.slice(0, cut))).toBeNull();
@@ -184,7 +184,7 @@ describe('a resumed upload', () => {
     }
   });
 
-  it('cuts any file into as many parts as S3 takes', () => {
+  it('splits any file into no more parts than S3 allows', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 5 * 1024 ** 4 }), (sizeBytes) => {
         const partBytes = partBytesFor(sizeBytes, 8 * 1024 * 1024);
@@ -207,7 +207,7 @@ const segmentOf = (fromByte: number, toByte: number, changes: Partial<SealedSegm
 });
 
 describe('the ledger', () => {
-  it('says after a crash what is confirmed and where each file goes on, whatever the last line lost', () => {
+  it('recovers the confirmed segments and file offsets after a crash, wherever the last line is truncated', () => {
     const lines: LedgerLine[] = [
       { kind: 'sealed', inode: '7-1', ...segmentOf(0, 100) },
       { kind: 'sealed', inode: '7-1', ...segmentOf(100, 150) },
@@ -226,7 +226,7 @@ describe('the ledger', () => {
     }
   });
 
-  it('believes no line that is not whole', () => {
+  it('ignores incomplete lines', () => {
     const bad = [
       'x',
       '{}',
@@ -251,7 +251,7 @@ describe('the manifest', () => {
   const kinds = (changes: Partial<typeof facts>): string[] => buildManifest({ ...facts, ...changes }).gaps.map(({ kind }) => kind);
   const withList = (changes: Partial<NodeList>): Partial<typeof facts> => ({ lists: new Map([['n1', { ...list, ...changes }]]) });
 
-  it('finds nothing missing when all is there, and is the same text for the same facts', () => {
+  it('reports no gaps when everything is stored, and is deterministic', () => {
     expect(buildManifest(facts)).toMatchObject({ fileCount: 2, totalBytes: 20, gaps: [], gapsLeftOut: 0 });
     const turned = {
       ...list,
@@ -260,7 +260,7 @@ describe('the manifest', () => {
     expect(manifestText(buildManifest({ ...facts, lists: new Map([['n1', turned]]) }))).toBe(manifestText(buildManifest(facts)));
   });
 
-  it('names what is missing', () => {
+  it('reports each kind of gap', () => {
     const first = keyOf(segmentOf(0, 100));
     expect(kinds({ roster: ['n1', 'n2'] })).toEqual(['no-list']);
     expect(kinds({ held: new Map([...held].slice(1)) })).toEqual(['absent']);

@@ -1,5 +1,5 @@
-// Amazon's public price list, read from a made-up one on loopback: the right rate of each machine among all the wrong
-// ones, and words for what is no list.
+// Tests the parser for the public AWS price list against a fake one on loopback: it must pick the correct rate for each
+// instance type, and report a response that is not a price list.
 
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -10,7 +10,7 @@ import { startPriceList } from '../support/clouds/price-list.ts';
 const from = (url: string, region = 'eu-central-1') =>
   readPriceList({ region, environment: (name) => (name === 'AWS_ENDPOINT_URL_PRICING' ? url : undefined) });
 
-it('has the price on demand of a shared Linux machine, and those of its disk, address and traffic', async () => {
+it('returns the on-demand price of a shared Linux instance, and the prices of its disk, address and traffic', async () => {
   const list = await startPriceList();
   const found = await from(list.url);
   await list.close();
@@ -30,7 +30,7 @@ it('has the price on demand of a shared Linux machine, and those of its disk, ad
   });
 });
 
-it('leaves out what is in a list that cannot be read', async () => {
+it('omits the prices from a list that cannot be read', async () => {
   const list = await startPriceList(['AmazonEC2']);
   const found = await from(list.url);
   await list.close();
@@ -38,11 +38,11 @@ it('leaves out what is in a list that cannot be read', async () => {
 });
 
 it.each([
-  ['an error', 503, 'busy', 'answered 503'],
-  ['a page', 200, '<html>\n'.repeat(30), 'no price list'],
-  ['a line without end', 200, 'x'.repeat(200_000), 'no price list'],
-  ['nothing', 200, '', 'no price list'],
-])('says that %s is no list', async (_title, status, body, words) => {
+  ['an error', 503, 'busy', 'returned status 503'],
+  ['an HTML page', 200, '<html>\n'.repeat(30), 'not a price list'],
+  ['an unterminated line', 200, 'x'.repeat(200_000), 'not a price list'],
+  ['nothing', 200, '', 'not a price list'],
+])('rejects %s as a price list', async (_title, status, body, words) => {
   const server = createServer((_request, response) => void response.writeHead(status).end(body));
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
   const found = await from(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
@@ -50,7 +50,7 @@ it.each([
   expect(found).toMatchObject({ ok: false, problems: [{ code: 'QUILT_PRICE_LIST', message: expect.stringContaining(words) }] });
 });
 
-it('asks nobody for a region that cannot be', async () => {
+it('makes no request for an invalid region', async () => {
   const list = await startPriceList();
   expect(await from(list.url, '../mars-1')).toMatchObject({ ok: false, problems: [{ code: 'QUILT_PRICE_LIST' }] });
   await list.close();

@@ -1,4 +1,5 @@
-// The pure parts of the HTTP client, by tables: what browsers and curl do with cookies, redirects, logins and bodies.
+// Table tests for the pure parts of the HTTP client. Cookies, redirects, authentication and bodies must behave as in
+// browsers and curl.
 
 import { brotliCompressSync, deflateRawSync, deflateSync, gzipSync, zstdCompressSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
@@ -18,11 +19,11 @@ it.each([
   ['http://h/${x}?y', 'a/b', 'http://h/a/b?y'],
   ['http://h/${x | url}?y', 'a/b c', 'http://h/a%2Fb%20c?y'],
   ['http://h/s?${x}', 'a=1&b=2', 'http://h/s?a=1&b=2'],
-])('puts values into %s', (written, x, url) => {
+])('interpolates values into %s', (written, x, url) => {
   expect(compileTemplate(written, urlEscape).render({ x })).toBe(url);
 });
 
-it('writes a value as a name behind the bar says', () => {
+it('applies the filter after the pipe to a value', () => {
   expect(compileTemplate('Basic ${ x | base64 }').render({ x: 'ann:é' })).toBe('Basic YW5uOsOp');
   expect(compileTemplate('${x | html}').render({ x: 'a&#43;b&#x3d;&amp;lt;&quot;&nope;' })).toBe('a+b=&lt;"&nope;');
   const json = compileJsonTemplate({ n: '${n | json}', t: '${t | json}', s: 'no. ${n}' });
@@ -34,20 +35,20 @@ it('writes a value as a name behind the bar says', () => {
 describe('a cookie jar', () => {
   const at = (url: string) => splitUrl(url) as Place;
   const date = 'Fri, 18 Dec 2026 10:00:00 GMT';
-  /** What goes to each place after these answers, as browsers do it. */
+  /** Each row lists the Set-Cookie responses, the next URL, and the Cookie header that a browser would send to it. */
   it.each<[string, [string, string][], string, string | undefined]>([
-    ['does not know ports', [['http://a:81/login', 's=1']], 'http://a:82/', 's=1'],
-    ['knows hosts', [['http://a/', 's=1']], 'http://b/', undefined],
-    ['goes from http to https', [['http://a/', 's=1']], 'https://a/', 's=1'],
-    ['keeps a host without Domain to itself', [['http://auth.example.com/', 's=1']], 'http://www.example.com/', undefined],
-    ['shares a domain', [['http://auth.example.com/', 's=1; Domain=.example.com']], 'http://www.example.com/', 's=1'],
-    ['lets nobody set for others', [['http://a.example/', 's=1; Domain=b.example']], 'http://b.example/', undefined],
-    ['lets nobody set for all', [['http://a.example/', 's=1; Domain=example']], 'http://b.example/', undefined],
-    ['knows paths', [['http://a/x/login', 's=1']], 'http://a/y', undefined],
-    ['sends below a path', [['http://a/x/login', 's=1']], 'http://a/x/y?z', 's=1'],
-    ['takes no name for a path', [['http://a/', 's=1; Path=/x']], 'http://a/xy', undefined],
+    ['ignores ports', [['http://a:81/login', 's=1']], 'http://a:82/', 's=1'],
+    ['separates hosts', [['http://a/', 's=1']], 'http://b/', undefined],
+    ['sends cookies from http to https', [['http://a/', 's=1']], 'https://a/', 's=1'],
+    ['treats a cookie without Domain as host-only', [['http://auth.example.com/', 's=1']], 'http://www.example.com/', undefined],
+    ['shares a cookie within its Domain', [['http://auth.example.com/', 's=1; Domain=.example.com']], 'http://www.example.com/', 's=1'],
+    ['rejects a Domain of another site', [['http://a.example/', 's=1; Domain=b.example']], 'http://b.example/', undefined],
+    ['rejects a top-level Domain', [['http://a.example/', 's=1; Domain=example']], 'http://b.example/', undefined],
+    ['separates paths', [['http://a/x/login', 's=1']], 'http://a/y', undefined],
+    ['sends a cookie to subpaths', [['http://a/x/login', 's=1']], 'http://a/x/y?z', 's=1'],
+    ['matches paths only at segment boundaries', [['http://a/', 's=1; Path=/x']], 'http://a/xy', undefined],
     [
-      'sends the nearer one first',
+      'sends the cookie with the longer path first',
       [
         ['http://a/', 's=1; Path=/'],
         ['http://a/', 's=2; Path=/x'],
@@ -56,7 +57,7 @@ describe('a cookie jar', () => {
       's=2; s=1',
     ],
     [
-      'forgets by a past date',
+      'deletes a cookie with a past Expires',
       [
         ['http://a/', 's=1; Path=/'],
         ['http://a/', 's=; Path=/; Expires=Thu, 01 Jan 1970 00:00:00 GMT'],
@@ -65,7 +66,7 @@ describe('a cookie jar', () => {
       undefined,
     ],
     [
-      'forgets by an age of nothing, which wins',
+      'deletes a cookie with Max-Age=0, which overrides Expires',
       [
         ['http://a/', 's=1'],
         ['http://a/', 's=; Max-Age=0; Expires=Fri, 18 Dec 2099 10:00:00 GMT'],
@@ -73,17 +74,17 @@ describe('a cookie jar', () => {
       'http://a/',
       undefined,
     ],
-    ['keeps until a date to come', [['http://a/', 's=1; Expires=Fri, 18-Dec-2026 10:00:05 GMT']], 'http://a/', 's=1'],
-    ['sends what is secure on safe lines alone', [['https://a/', 's=1; Secure']], 'http://a/', undefined],
-    ['takes loopback for one', [['http://127.0.0.1:1/', 's=1; Secure']], 'http://127.0.0.1:2/', 's=1'],
-    ['passes over what is none', [['http://a/', ' ; Path=/']], 'http://a/', undefined],
+    ['keeps a cookie with a future Expires', [['http://a/', 's=1; Expires=Fri, 18-Dec-2026 10:00:05 GMT']], 'http://a/', 's=1'],
+    ['sends a Secure cookie only over secure connections', [['https://a/', 's=1; Secure']], 'http://a/', undefined],
+    ['treats loopback as secure', [['http://127.0.0.1:1/', 's=1; Secure']], 'http://127.0.0.1:2/', 's=1'],
+    ['ignores an empty cookie', [['http://a/', ' ; Path=/']], 'http://a/', undefined],
   ])('%s', (_name, answers, to, expected) => {
     const jar = createCookieJar();
     for (const [from, cookie] of answers) jar.take(at(from), { 'set-cookie': [cookie], date }, 0);
     expect(jar.headerFor(at(to), 0)).toBe(expected);
   });
 
-  it('ends cookies in time, and bounds them', () => {
+  it('expires cookies on time, and limits their number', () => {
     const jar = createCookieJar();
     jar.take(at('http://a/'), { 'set-cookie': 's=1; Expires=Fri, 18 Dec 2026 10:00:05 GMT', date }, 1000);
     expect([jar.headerFor(at('http://a/'), 5999), jar.headerFor(at('http://a/'), 6000)]).toEqual(['s=1', undefined]);
@@ -91,7 +92,7 @@ describe('a cookie jar', () => {
     expect(jar.headerFor(at('http://b/'), 0)?.split('; ').length).toBeLessThan(200);
   });
 
-  it('puts its cookies into the field that is there, which wins', () => {
+  it('merges its cookies into an existing Cookie header, which takes precedence', () => {
     const jar = createCookieJar();
     jar.take(at('http://a/'), { 'set-cookie': ['s=1', 't=2'] }, 0);
     expect(withCookies(['x', 'y', 'cookie', 's=own'], at('http://a/'), jar, 0)).toEqual(['x', 'y', 'cookie', 's=own; t=2']);
@@ -110,7 +111,7 @@ it.each([
   expect(`${next?.method} ${next?.path} ${next?.body ?? ''}`.trim()).toBe(expected);
 });
 
-it('keeps what was written for a host from others', () => {
+it('drops host-specific headers on a redirect to another host', () => {
   const headers = ['host', 'shop.example', 'cookie', 's=1', 'accept', '*/*'];
   const from = { origin: 'http://a', path: '/', method: 'GET', headers, body: undefined };
   const to = (location: string) => redirected(from, { status: 302, headers: { location } } as unknown as HttpAnswer)?.headers;
@@ -120,11 +121,11 @@ it('keeps what was written for a host from others', () => {
 it.each([
   ['http://ann:s%20t@h/', 'Basic YW5uOnMgdA=='],
   ['http://h/a@b', undefined],
-])('logs in by the URL %s', (url, login) => {
+])('uses the credentials in the URL %s', (url, login) => {
   expect(withLogin(['x', 'y'], url)).toEqual(login === undefined ? ['x', 'y'] : ['x', 'y', 'authorization', login]);
 });
 
-describe("an answer's body", () => {
+describe('a response body', () => {
   const text = '{"token":"é"}';
   it.each([
     ['gzip', gzipSync(text)],
@@ -134,16 +135,16 @@ describe("an answer's body", () => {
     ['zstd', zstdCompressSync(text)],
     ['gzip, br', brotliCompressSync(gzipSync(text))],
     ['identity', Buffer.from(text)],
-  ])('is unpacked: %s', (coding, bytes) => {
+  ])('is decompressed: %s', (coding, bytes) => {
     expect(bodyText(bytes, { 'content-encoding': coding })).toEqual({ text, problem: null });
   });
-  it('is read by its charset', () => {
+  it('is decoded with its charset', () => {
     expect(bodyText(Buffer.from('café', 'latin1'), { 'content-type': 'text/plain; charset=iso-8859-1' }).text).toBe('café');
     expect(bodyText(Buffer.from('café'), { 'content-type': 'text/plain; charset=klingon' }).text).toBe('café');
   });
-  it('says why it cannot be read', () => {
-    expect(bodyText(Buffer.from('x'), { 'content-encoding': 'gzip' }).problem).toMatch(/gzip cannot be unpacked/);
-    expect(bodyText(Buffer.from('x'), { 'content-encoding': 'pigeon' }).problem).toMatch(/pigeon is not known/);
-    expect(bodyText(gzipSync(Buffer.alloc(64 << 20)), { 'content-encoding': 'gzip' }).problem).toMatch(/cannot be unpacked/);
+  it('reports why it cannot be decoded', () => {
+    expect(bodyText(Buffer.from('x'), { 'content-encoding': 'gzip' }).problem).toMatch(/gzip decompression failed/);
+    expect(bodyText(Buffer.from('x'), { 'content-encoding': 'pigeon' }).problem).toMatch(/unknown content-encoding pigeon/);
+    expect(bodyText(gzipSync(Buffer.alloc(64 << 20)), { 'content-encoding': 'gzip' }).problem).toMatch(/decompression failed/);
   });
 });

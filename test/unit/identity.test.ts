@@ -26,8 +26,8 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-describe('a key in a file', () => {
-  it('is made once, readable by its owner only, and loads as the same node', () => {
+describe('a key file', () => {
+  it('is created once, readable only by its owner, and loads as the same node', () => {
     const path = join(folder, 'deep', 'node.key');
     const made = loadOrMakeIdentity(path);
     const loaded = loadOrMakeIdentity(path);
@@ -45,7 +45,7 @@ describe('a key in a file', () => {
     expect(readFileSync(path, 'utf8')).toBe(before);
   });
 
-  it('that is missing, exposed, damaged or of another type is refused with its own code', () => {
+  it('is rejected with a specific code if it is missing, exposed, corrupt or of another type', () => {
     expect(codeOf(loadIdentity(join(folder, 'none')))).toBe('QUILT_KEY_MISSING');
     expect(codeOf(loadIdentity(join(folder, 'none', 'deeper')))).toBe('QUILT_KEY_MISSING');
     const path = join(folder, 'node.key');
@@ -58,20 +58,20 @@ describe('a key in a file', () => {
     writeFileSync(path, generateKeyPairSync('ed448').privateKey.export({ format: 'pem', type: 'pkcs8' }));
     expect(codeOf(loadOrMakeIdentity(path))).toBe('QUILT_KEY_INVALID');
     expect(codeOf(loadOrMakeIdentity(folder))).toBe('QUILT_KEY_UNREADABLE');
-    // Below a file no folder can be made. (Below /proc, Node 24's recursive mkdir never returns.)
+    // A folder cannot be created under a file. (Under /proc, Node 24's recursive mkdir never returns.)
     expect(codeOf(saveIdentity(join(path, 'below-a-file', 'node.key'), makeIdentity()))).toBe('QUILT_KEY_UNWRITABLE');
   });
 });
 
-describe('names and signatures', () => {
-  it('name the key as libp2p does', async () => {
+describe('node IDs and signatures', () => {
+  it('derive the ID from the key as libp2p does', async () => {
     const identity = identityFromSeed(new Uint8Array(32).fill(9));
     const libp2p = peerIdFromPrivateKey(await generateKeyPairFromSeed('Ed25519', new Uint8Array(32).fill(9)));
     expect(identity.nodeId).toBe(libp2p.toString());
     expect(nodeIdOf(identity.publicKey)).toBe(identity.nodeId);
   });
 
-  it('verify what the node signed, by name and by key, and nothing else', () => {
+  it('verify only what the node signed, by ID and by key', () => {
     const a = makeIdentity();
     const b = makeIdentity();
     const signature = a.sign(bytes);
@@ -84,7 +84,7 @@ describe('names and signatures', () => {
     expect(verifyByNode(a.nodeId, bytes, signature)).toBe(false);
   });
 
-  it('of malformed names, keys and signatures are false, not exceptions', () => {
+  it('return false instead of throwing for malformed IDs, keys and signatures', () => {
     const a = makeIdentity();
     for (const name of ['', 'x', '12D3KooW', 'QmYyQSo1c1Ym7orWxLYvCrM2EmxFTANf8wXmmE7DWjhx5N', '\u0000']) {
       expect(verifyByNode(name, bytes, a.sign(bytes)), name).toBe(false);

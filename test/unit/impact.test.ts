@@ -1,4 +1,4 @@
-// The impact of faults on seeded runs with and without a planted effect, and what verdict and reports make of it.
+// Tests fault impact analysis on seeded runs with and without a planted effect, and how the verdict and reports present it.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -40,7 +40,7 @@ const planted = (effect: Second, fromS = 32, toS = 46, usual: Second = { mos: 4.
 const impactOf = ({ faults }: Summary, at = 0) => faults!.plays[at]!.impact!;
 const codesOf = ({ verdict }: Summary): string[] => verdict.reasons.map(({ code }) => code);
 
-/** Ten callers in five meetings. Four drop, are refused once, and three of them come back. */
+/** Ten callers in five meetings. Four drop and are rejected once, and three of them reconnect. */
 function callers(): Told[] {
   const states = new Array<SessionState>(10).fill('none');
   let sessions: Sessions | undefined;
@@ -68,7 +68,7 @@ const scout = windowsOf('db', (second, statistics) => {
 });
 
 describe('damage', () => {
-  it.each(Object.entries(QUIET))('is not made of noise: %s', (_name, at) => {
+  it.each(Object.entries(QUIET))('is not detected in noise: %s', (_name, at) => {
     expect(impactOf(summaryOf(traffic('east', 1, at), { plays }))).toMatchObject({ outcome: 'unfelt', recoveryMs: 0, damages: [] });
   });
 
@@ -77,14 +77,14 @@ describe('damage', () => {
     ['errors', { errorShare: 0.2 }],
     ['throughput', { perS: 0 }],
     ['media', { mos: 3 }],
-  ])('in %s is found with its times, and with who felt it', (kind, effect) => {
+  ])('in %s is detected with its timing and the affected groups', (kind, effect) => {
     const who = { felt: ['east'], spared: ['west'] };
     const times = { firstEffectMs: 2000, damageMs: 14_000, recoveryMs: 6000 };
     const impact = impactOf(summaryOf([...planted(effect), ...calm], { plays }));
     expect(impact).toMatchObject({ outcome: 'recovered', ...times, damages: [{ kind }], groups: who, regions: who });
   });
 
-  it.each([{ errorShare: 1 }, { perS: 0 }])('is found in sparse traffic: %o', (effect) => {
+  it.each([{ errorShare: 1 }, { perS: 0 }])('is detected in sparse traffic: %o', (effect) => {
     const { recoveryMs } = impactOf(summaryOf(planted(effect, 30, 50, { perS: 1 }), { plays }));
     expect(Math.abs(recoveryMs! - 10_000)).toBeLessThanOrEqual(3000);
   });
@@ -92,11 +92,11 @@ describe('damage', () => {
   it.each([
     [1, 'unfelt'],
     [2, 'recovered'],
-  ])('of %d s without an answer, where 15 a second are usual, is %s', (seconds, outcome) => {
+  ])('of %d s without a response, at a usual 15 per second, is %s', (seconds, outcome) => {
     expect(impactOf(summaryOf(planted({ perS: 0 }, 32, 32 + seconds, { perS: 15 }), { plays })).outcome).toBe(outcome);
   });
 
-  it.each([0, 0.1])('is one request that was cut, where a share of %d fails anyway', (errorShare) => {
+  it.each([0, 0.1])('is detected from a single cut request, with a baseline error rate of %d', (errorShare) => {
     const cut = { ...CUT, group: 'east', count: 1 };
     const east = traffic('east', 1, () => ({ errorShare })).map(({ node, window }, second) => ({
       node,
@@ -107,30 +107,30 @@ describe('damage', () => {
     expect(impact).toMatchObject({ outcome: 'recovered', damages: [{ figure: 'cuts/s' }], groups: who, regions: who });
   });
 
-  it('is found in a timeline whose step has doubled', () => {
+  it('is detected in a timeline whose step has doubled', () => {
     expect(impactOf(summaryOf(planted({ errorShare: 0.5 }), { plays }, 40)).recoveryMs).toBe(6000);
   });
 
-  it('counts for a fault without a length when another begins a moment later', () => {
+  it('is attributed to an instantaneous fault even if another starts just after it', () => {
     const summary = summaryOf(planted({ errorShare: 0.5 }, 30, 35), { plays: [playOf('cut', 30, 30), playOf('store', 30.25, 33)] });
     expect(impactOf(summary)).toMatchObject({ outcome: 'recovered', recoveryMs: 5000, overlaps: ['store'] });
   });
 
-  it('long after a fault is not its own', () => {
+  it('long after a fault is not attributed to it', () => {
     expect(impactOf(summaryOf(planted({ latencyMs: 400 }, 55, 60), { plays })).outcome).toBe('unfelt');
   });
 
-  it('counts for both of two faults that overlap, for none before or after, and is in no later band', () => {
+  it('is attributed to both overlapping faults, to none before or after, and is excluded from later baselines', () => {
     const east = traffic('east', 1, (second) => ((second >= 20 && second < 46) || (second >= 56 && second < 60) ? { latencyMs: 400 } : {}));
     const { faults } = summaryOf(east, { plays: [playOf('a', 10, 14), playOf('b', 20, 30), playOf('c', 35, 40), playOf('d', 56, 59)] });
     expect(faults!.plays.map(({ impact }) => [impact!.recoveryMs, ...impact!.overlaps])).toEqual([[0], [16_000, 'c'], [6000, 'b'], [1000]]);
   });
 
   it.each([
-    ['it lasts', planted({ errorShare: 0.5 }, 32, SECONDS)],
-    ['all is silent', planted({ perS: 0 }, 32, SECONDS)],
-    ['nobody is left', traffic('east', 1, (second) => (second < 32 ? {} : second < 35 ? { errorShare: 1 } : { active: 0 }))],
-  ])('fails every limit of the recovery when %s', (_name, told) => {
+    ['the damage persists', planted({ errorShare: 0.5 }, 32, SECONDS)],
+    ['no responses arrive', planted({ perS: 0 }, 32, SECONDS)],
+    ['no endpoints remain', traffic('east', 1, (second) => (second < 32 ? {} : second < 35 ? { errorShare: 1 } : { active: 0 }))],
+  ])('fails every recovery threshold when %s', (_name, told) => {
     const summary = summaryOf(told, { plays, thresholds });
     expect(summary.thresholds).toMatchObject([{ state: 'fail', observed: null, why: 'never recovered' }]);
     expect(summary.verdict.exitCode).toBe(99);
@@ -141,7 +141,7 @@ describe('damage', () => {
     expect(impactOf(summary)).toMatchObject({ outcome: 'unknown', recoveryMs: null, groups: { felt: ['east'] } });
   });
 
-  it('is unknown without load before, and then meets no threshold', () => {
+  it('is unknown without prior load, and then has no samples for thresholds', () => {
     const summary = summaryOf(calm, { plays: [playOf('store', 1, 9)], thresholds });
     expect([impactOf(summary).outcome, summary.thresholds[0]!.state]).toEqual(['unknown', 'no-samples']);
   });
@@ -153,7 +153,7 @@ describe('a run with callers and a scout', () => {
   const facts = { plays, thresholds: [...thresholds, ...Object.entries(limits).map((each) => thresholdOf(...each))] };
   const summary = summaryOf(told, facts);
 
-  it('counts who dropped, was refused and came back, and in which meetings', () => {
+  it('counts dropped, rejected and reconnected sessions, and their meetings', () => {
     expect(impactOf(summary)).toMatchObject({
       sessions: { up: 10, dropped: 4, attempts: 7, failedStarts: 4, reconnected: 3 },
       meetings: { felt: ['1023', '1024'], spared: ['1025', '1026', '1027'] },
@@ -161,37 +161,37 @@ describe('a run with callers and a scout', () => {
     expect(summary.thresholds.map(({ observed }) => observed)).toEqual([3000, 0.4, 12_000, 0.9]);
   });
 
-  it('tells the order in which services followed', () => {
+  it('reports the order in which services were affected', () => {
     const steps = impactOf(summary).cascade.map(({ afterMs, service, figure }) => `${afterMs} ${figure} ${service}`.trim());
     expect(steps).toEqual(['0 process_count redis', '2000 host_log_lines/s api', '5000 host_cpu']);
   });
 
-  it('is the same in any order of windows, and as the API describes it', () => {
+  it('is independent of window order, and matches the API schema', () => {
     expect(summaryOf(told.toReversed(), facts)).toEqual(summary);
     expect(summarySchema.parse(summary)).toEqual(summary);
   });
 
-  it('holds nothing of the scout against the generator', () => {
+  it("does not count the scout's health against the generator", () => {
     const { hosts, nodes: _, ...rest } = summaryOf([...calm, ...scout.filter((_, at) => at % 7 !== 0)], {});
     expect(summaryOf(calm, {})).toMatchObject(rest);
     expect(hosts).toMatchObject([{ host: 'db', seconds: 60 }]);
   });
 
-  it('shows nothing of sessions without a fault', () => {
+  it('shows no session data without a fault', () => {
     expect(JSON.stringify(summaryOf(callers(), {}))).not.toMatch(/session|"faults"|"hosts"/);
   });
 
-  it('names the fault under which an outage began', () => {
+  it('names the fault during which an outage began', () => {
     const names = [10_000, 31_000, 60_000].map((fromMs) => attributed({ fromMs, toMs: null, failures: 9 }, summary.faults!).fault);
     expect(names).toEqual([undefined, 'store', undefined]);
   });
 
-  it('is drawn', async () => {
+  it('is rendered', async () => {
     const text = renderSummary(summary, { color: false, columns: 100 }).join('\n');
     await expect(`${text}\n\n${markdownText(summary)}`).toMatchFileSnapshot('../golden/summary-impact.txt');
   });
 
-  it('is made again from its folder, also when nobody judged it', async () => {
+  it('is rebuilt from its run folder, even without a verdict', async () => {
     const path = mkdtempSync(join(tmpdir(), 'quilt-impact-'));
     onTestFinished(() => rmSync(path, { recursive: true }));
     const folder = openRunFolder(path);
@@ -219,7 +219,7 @@ describe('the verdict', () => {
     ['fault-not-applied', 99, store({}, refused)],
     ['fault-refused', 0, store({ isByHand: true }, refused)],
     ['fault-unconfirmed', 0, store({}, { state: 'unconfirmed', healedSwarmMs: null })],
-  ])('%s is exit %i', (code, exitCode, play) => {
+  ])('%s exits with %i', (code, exitCode, play) => {
     const summary = summaryOf([], { plays: [play] });
     expect([codesOf(summary)[0], summary.verdict.exitCode]).toEqual([code, exitCode]);
   });
@@ -230,7 +230,7 @@ describe('the verdict', () => {
     expect(summaryOf(calm, { plays: rounds }).verdict).toMatchObject({ exitCode: 0, reasons: [{ message }] });
   });
 
-  it('puts what is stuck above everything, with its commands whole', () => {
+  it('ranks a stuck fault first, and prints its commands in full', () => {
     const command = `nft delete table inet quilt_${'3f'.repeat(40)}`;
     const stuck = store({}, { state: 'stuck', healedSwarmMs: null, why: 'busy', commands: [command] });
     const summary = summaryOf(calm, { plays: [stuck], faultsNotReverted: 1, end: 'internal-fault' });
@@ -240,7 +240,7 @@ describe('the verdict', () => {
     for (const text of [second, markdownText(summary), junitText(summary)]) expect(text).toContain(command);
   });
 
-  it('excuses as many unstarted arrivals as were due on the node that a fault ended, and no more', () => {
+  it('excuses only the unstarted arrivals that were due on the node that a fault killed', () => {
     const plays = [playOf('gone', 10, 10, { type: 'lose-node' }, { node: 'east', name: 'east' })];
     const codesWith = (livesLostOnPurpose: number): string[] => {
       const groups = [{ group: 'east', type: 'http', livesDue: 100, livesLostOnPurpose, activePeakPlanned: 40 }];
@@ -251,7 +251,7 @@ describe('the verdict', () => {
     expect(codesWith(90)).toContain('load-short');
   });
 
-  it('does not hold a node that a fault ended against the generator, unless its load stays away', () => {
+  it('does not count a node that a fault killed against the generator, unless its load is never taken over', () => {
     const facts = {
       nodes: [nodeOf('east', 'lost')],
       groups: [{ group: 'east', type: 'http', livesDue: 0, activePeakPlanned: 40 }],

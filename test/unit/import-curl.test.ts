@@ -1,11 +1,11 @@
-// Spellings of curl commands, each with the request that it becomes: as browsers copy them for bash and for Windows'
-// command line, and as people type them.
+// Tests the requests imported from curl commands in various syntaxes: as browsers copy them for bash and the Windows
+// command prompt, and as users type them.
 
 import { describe, expect, it } from 'vitest';
 import { importScenario } from '../../scenarios/import-scenario.ts';
 import { imported, requestsOf, type Sent } from '../support/imported.ts';
 
-/** Method, address, and what else matters: header fields as `name: value`, the body last. */
+/** Describes a request as its method and URL, its headers as `name: value`, and finally its body. */
 const said = ({ method, origin, path, headers, body }: Sent): string[] => [
   `${method} ${origin}${path}`,
   ...Object.entries(headers)
@@ -17,7 +17,7 @@ const said = ({ method, origin, path, headers, body }: Sent): string[] => [
 const FORM = 'content-type: application/x-www-form-urlencoded';
 const JSON_TYPE = 'content-type: application/json';
 
-describe('a command that somebody typed', () => {
+describe('a hand-written command', () => {
   it.each<[string, ...string[]]>([
     ['curl http://h/', 'GET http://h/'],
     ['$ curl -sS h:8080/a', 'GET http://h:8080/a'],
@@ -71,13 +71,13 @@ describe('a command that somebody typed', () => {
   });
 });
 
-it('a key in place of a user is a variable', () => {
+it('an API key in place of a user name becomes a variable', () => {
   const { scenario, options } = imported('curl https://h/v1/charges -u sk_test_4711: -d amount=1');
   expect(scenario.variables).toEqual({ api_key: 'sk_test_4711' });
   expect(options.requests[0]?.auth).toEqual({ basic: { user: 'sk_test_4711', password: '' } });
 });
 
-it('several commands are one journey, with what concerns all of them', () => {
+it('several commands become one journey with shared options', () => {
   const { options, notes } = imported(`
     curl -k -L --http2 -m 5 --retry 2 -c jar.txt https://h/login -d user=ann -d password=pass
     sleep 1; curl -b jar.txt https://h/a https://h/b --next -X POST https://api.h/c -H "authorization: Bearer $TOKEN" --resolve h:443:1.2.3.4`);
@@ -87,19 +87,19 @@ it('several commands are one journey, with what concerns all of them', () => {
   expect(notes).toEqual([
     expect.stringMatching(/^password is a variable/),
     expect.stringContaining('$TOKEN'),
-    'left out, for want of a counterpart: --resolve',
-    '--http2, -k, -L: not in all of the commands, and here for all requests',
+    'not imported, because a scenario has no equivalent: --resolve',
+    '--http2, -k, -L: used in only some commands, but applied to all requests',
   ]);
 });
 
-it('what all commands say of their requests stands once', () => {
+it('an option that all commands share is written once', () => {
   const { options, notes } = imported('curl -L -m 5 http://h/a; curl -L -m 5 http://h/b');
   expect(options).toMatchObject({ timeout: 5000, requests: [{ url: '/a' }, { url: '/b' }] });
   expect(options.requests.some(({ timeout }) => timeout !== undefined)).toBe(false);
   expect(notes).toEqual([]);
 });
 
-it('who is sent to a login page has failed, as nobody goes there without -L; a form is answered so', () => {
+it('without -L, a redirect counts as a failure, except after a form submission', () => {
   const { options } = imported("curl 'http://h/home' -b 'session=expired'; curl http://h/order -d a=b; curl http://h/api --json '{}'");
   const form = [
     [200, 299],
@@ -109,53 +109,51 @@ it('who is sent to a login page has failed, as nobody goes there without -L; a f
   expect(options.requests.map(({ expect: wanted }) => wanted)).toEqual([undefined, form, undefined]);
 });
 
-it('keys in an address are variables, and what only has such a name is none', () => {
+it('keys in a URL become variables, but parameters that only have such a name do not', () => {
   const { scenario, options, notes } = imported("curl 'http://h/a?key=AIzaSy4711&sort_key=title&access_token=eyJ0eXAi1&token=next'");
   expect(scenario.variables).toEqual({ key: 'AIzaSy4711', access_token: 'eyJ0eXAi1' });
   expect(options.requests[0]?.url).toBe('/a?key=AIzaSy4711&sort_key=title&access_token=eyJ0eXAi1&token=next');
   expect(notes).toEqual([expect.stringMatching(/^key, access_token are variables, .* pass -e key=\.\.\.$/)]);
 });
 
-describe('what a command reads', () => {
+describe('standard input', () => {
   const send = "curl http://h/ -H 'content-type: application/json' -d @-";
   it.each<[string, string, string]>([
     ['lines', `ID=7; ${send} <<EOF\n{"a": $ID, "b": "it's"}\nEOF\ncurl http://h/next`, `{"a":7,"b":"it's"}`],
-    ['lines as they are', `${send} <<'EOF' | jq .\n{"a": "$ID"}\nEOF\ncurl http://h/next`, '{"a":"$ID"}'],
-    ['a text', `${send} <<< '{"a":1}'; curl http://h/next`, '{"a":1}'],
+    ['a quoted here-document', `${send} <<'EOF' | jq .\n{"a": "$ID"}\nEOF\ncurl http://h/next`, '{"a":"$ID"}'],
+    ['a here-string', `${send} <<< '{"a":1}'; curl http://h/next`, '{"a":1}'],
     ['an echo', `echo -n '{"a":1}' | ${send}; curl http://h/next`, '{"a":1}'],
     ['a file', `cat a.json | ${send}; curl http://h/next`, 'a file'],
-    ['another file', `${send} < a.json; curl http://h/next`, 'a file'],
+    ['a redirected file', `${send} < a.json; curl http://h/next`, 'a file'],
   ])('%s', (_, script, body) => {
     expect(requestsOf(imported(script)).map((request) => [request.path, request.body])).toEqual([
       ['/', body],
       ['/next', undefined],
     ]);
   });
-  it('is told where the script does not say it', () => {
+  it('gets a note if the script does not define it', () => {
     const { options, notes } = imported(`date | ${send}`);
     expect(options.requests[0]?.file).toBe('./body.txt');
-    expect(notes).toEqual([
-      'what curl is given by the program before it (@-) is not known here: write it to body.txt, beside the scenario',
-    ]);
+    expect(notes).toEqual(['data from standard input (@-) cannot be imported: save it as body.txt next to the scenario']);
   });
 });
 
-it('as Postman writes it: names of files in quotes, and blanks to be filled in', () => {
+it('imports Postman output, with quoted file names and placeholders', () => {
   const { options, notes } = imported(
     `curl --location 'http://h/{{id}}' --form 'a="b"' --form 'c=@"/C:/pictures/my photo.png"' --form 'd="@e"'`,
   );
   expect(options.requests[0]?.multipart).toEqual({ a: 'b', c: { file: './my photo.png' }, d: '@e' });
-  expect(notes).toEqual([expect.stringMatching(/^\{\{id\}\}: put the values there/), 'copy /C:/pictures/my photo.png beside the scenario']);
+  expect(notes).toEqual([expect.stringMatching(/^\{\{id\}\}: fill in the values/), 'copy /C:/pictures/my photo.png next to the scenario']);
 });
 
-it('hosts without a word have names that can be read', () => {
+it('numeric and bare hosts get readable target names', () => {
   const { scenario } = imported(
     'curl http://127.0.0.1:91/a http://127.0.0.1:9102/b http://10.0.0.5:80/c http://localhost:91/ http://api:80/',
   );
   expect(Object.keys(scenario.targets)).toEqual(['localhost_91', 'localhost_9102', 'host_10_0_0_5_80', 'localhost_91_2', 'api_80']);
 });
 
-describe('what a script takes of an answer', () => {
+describe('a value that a script extracts from a response', () => {
   const token = 'curl -s "$BASE/token" -d "a=b"';
   it.each<[string, string, unknown]>([
     ['jq', `TOKEN=$(${token} | jq -r '.data[0].access_token')`, '$.data[0].access_token'],
@@ -169,9 +167,9 @@ describe('what a script takes of an answer', () => {
       { method: 'POST', url: '/token', form: { a: 'b' }, captures: { TOKEN: where } },
       { url: '/me', headers: { authorization: 'Bearer ${captured.TOKEN}' } },
     ]);
-    expect(notes).toEqual(program === 'sed' ? [expect.stringMatching(/^TOKEN is the whole answer of http:\/\/h\/token/)] : []);
+    expect(notes).toEqual(program === 'sed' ? [expect.stringMatching(/^TOKEN is the whole response of http:\/\/h\/token/)] : []);
   });
-  it('is captured where the script uses it, and under a name of its own', () => {
+  it('is captured where the script uses it, under a unique name', () => {
     const { options, notes } = imported(`
       UP=$(curl -o /dev/null -w '%{http_code}' http://h/health) # it's up
       A=$(date); A=$(curl http://h/1 | jq .id); curl "http://h/$A/$(curl http://h/2 | jq .id)"; A=$(curl http://h/3 | jq .id); curl http://h/$A`);
@@ -183,10 +181,10 @@ describe('what a script takes of an answer', () => {
       ['/3', { A2: '$.id' }],
       ['/${captured.A2}', {}],
     ]);
-    expect(notes).toEqual([expect.stringContaining('$A of your shell')]);
+    expect(notes).toEqual([expect.stringContaining('$A from your shell')]);
   });
   it.each(['$('.repeat(1e5), '$(a "'.repeat(1e4), '`'.repeat(1e5), "#'".repeat(1e5)])(
-    'is read soon, whatever it is: %.8s',
+    'is parsed quickly even for pathological input: %.8s',
     (text) => {
       importScenario({ name: 'x', text: `curl http://h/ ${text}` });
     },
@@ -194,7 +192,7 @@ describe('what a script takes of an answer', () => {
   );
 });
 
-describe('what a browser copied', () => {
+describe('a command copied from a browser', () => {
   const page = ['GET https://h/a?b=%20&c=d', 'accept: application/json', 'x-a: "é" !'];
   const form = ['POST https://h/', FORM, 'a=%22%5C&b=100%25'];
   it.each<[string, string, string[]]>([
@@ -228,9 +226,9 @@ describe('what a browser copied', () => {
     expect(said(request as Sent)).toEqual(wanted);
   });
 
-  it('a body of JSON for Windows, with lines and backslashes', () => {
+  it('a JSON body for Windows, with newlines and backslashes', () => {
     const body = '{"a":"\\\\ \\n \\"","b":"^&|<>%PATH%"}';
-    // As Chromium writes it.
+    // Escapes the body as Chromium does.
     const written = body
       .replace(/\\/g, '\\\\')
       .replace(/"/g, '\\"')
@@ -240,7 +238,7 @@ describe('what a browser copied', () => {
     expect(request?.body).toBe(body);
   });
 
-  it('all of them at once, on both systems', () => {
+  it('several commands together, for both shells', () => {
     const urls = (text: string): (string | undefined)[] => imported(text).options.requests.map(({ url }) => url);
     expect(urls("curl 'http://h/a' ;\ncurl 'http://h/b'")).toEqual(['/a', '/b']);
     expect(urls('curl ^"http://h/a^" &\r\ncurl ^"http://h/b^"')).toEqual(['/a', '/b']);
@@ -248,13 +246,13 @@ describe('what a browser copied', () => {
 });
 
 it.each([
-  ["curl 'http://h/", 'a quote that begins here has no end'],
-  ['curl -X POST', 'has no curl command with an address'],
-  ['curl "$HOST/a"', 'cannot tell where this goes: http://${vars.HOST}/a'],
-  ["curl '{{base_url}}/a'", 'cannot tell where this goes: http://{{base_url}}/a'],
-  ['curl ftp://h/a', 'cannot tell where this goes: ftp://h/a'],
-  ['Invoke-WebRequest -Uri "http://h/"', 'is for PowerShell'],
-  ['hello', 'is from no tool that is known here'],
-])('refuses %s', (text, message) => {
+  ["curl 'http://h/", 'unterminated quote'],
+  ['curl -X POST', 'has no curl command with a URL'],
+  ['curl "$HOST/a"', 'cannot determine the target of this URL: http://${vars.HOST}/a'],
+  ["curl '{{base_url}}/a'", 'cannot determine the target of this URL: http://{{base_url}}/a'],
+  ['curl ftp://h/a', 'cannot determine the target of this URL: ftp://h/a'],
+  ['Invoke-WebRequest -Uri "http://h/"', 'is a PowerShell command'],
+  ['hello', 'is not in a recognized format'],
+])('rejects %s', (text, message) => {
   expect(importScenario({ name: 'x', text })).toMatchObject({ ok: false, problems: [{ code: 'QUILT_IMPORT', file: 'x', message }] });
 });

@@ -1,5 +1,5 @@
-// HAR files of every make, and the journeys that they become: what is left out, what is kept, which values are taken out
-// of answers, and what is said of files that are broken.
+// Tests the journeys imported from HAR files of various tools: which requests are kept or omitted, which values are
+// captured from responses, and the messages for broken files.
 
 import { describe, expect, it } from 'vitest';
 import { importScenario } from '../../scenarios/import-scenario.ts';
@@ -13,7 +13,7 @@ const sent = (exchanges: readonly Exchange[], captured: Record<string, string> =
     `${method} ${origin.replace(SITE, '')}${path} ${body}`.trim(),
   );
 
-describe('of a visit', () => {
+describe('a recorded visit', () => {
   const visit: Exchange[] = [
     { url: `${SITE}/`, kind: 'document' },
     { url: `${SITE}/app.js`, kind: 'script', type: 'text/javascript' },
@@ -26,7 +26,7 @@ describe('of a visit', () => {
     { url: `${SITE}/gone`, status: 404 },
     { url: `${SITE}/cancelled`, status: 0 },
   ];
-  it('the requests stay that a load test would make, and the rest is told', () => {
+  it('keeps the requests that a load test would make, and notes the rest', () => {
     const { options, notes, scenario } = from(visit);
     expect(options.requests.map(({ url, expect: statuses }) => [url, statuses])).toEqual([
       ['/', undefined],
@@ -41,13 +41,13 @@ describe('of a visit', () => {
     ]);
     expect(scenario.targets).toEqual({ shop: SITE, api: 'https://api.example.com' });
     expect(notes).toEqual([
-      expect.stringContaining('a group of its own'),
-      'left out: requests to counter.example.net; --keep HOST for one that is yours',
-      'left out: 2 files of the page (pictures, styles, scripts); --keep static has them',
-      'left out: 1 request without an answer',
+      expect.stringContaining('a separate group'),
+      'not imported: requests to counter.example.net; use --keep HOST for a host that is yours',
+      'not imported: 2 static files (images, styles, scripts); use --keep static to include them',
+      'not imported: 1 request without a response',
     ]);
   });
-  it('what is asked for is kept', () => {
+  it('keeps what --keep selects', () => {
     const { options } = from(visit, ['static', 'counter.example.net']);
     expect(options.requests.map(({ url }) => url)).toEqual([
       '/',
@@ -60,7 +60,7 @@ describe('of a visit', () => {
   });
 });
 
-it('keeps what an application looks at of the header fields, once where it is the same', () => {
+it('keeps the headers that matter to an application, and writes shared ones once', () => {
   const browser = {
     'user-agent': 'Mozilla/5.0',
     'sec-fetch-mode': 'cors',
@@ -103,7 +103,7 @@ describe('a WebSocket', () => {
   });
   const behaviorOf = (exchanges: readonly Exchange[]) => from(exchanges).scenario.groups[1]?.behavior;
 
-  it('is a group that gets in by itself, and says the first words', () => {
+  it('becomes a group that logs in and sends the opening messages', () => {
     const socket = open(room, ['{"type":"hello","key":"key-99-key"}', 'hi', 'later'], { origin: SITE, 'sec-websocket-protocol': 'a, b' });
     expect(behaviorOf([...join, socket])).toMatchObject({
       before: [
@@ -120,7 +120,7 @@ describe('a WebSocket', () => {
       hello: [{ json: { type: 'hello', key: '${captured.key}' } }, { text: 'hi' }],
     });
   });
-  it('of a known protocol speaks it', () => {
+  it('uses a recognized protocol', () => {
     const chat = open('wss://shop.example.com/socket.io/?EIO=4&transport=websocket&sid=abc&room=7', ['2probe', '42["join",{"a":1}]']);
     expect(behaviorOf([...join, chat])).toMatchObject({
       url: 'wss://shop.example.com/socket.io/?room=7',
@@ -129,20 +129,22 @@ describe('a WebSocket', () => {
       before: [],
     });
   });
-  it('that a cookie lets in is left out, and said', () => {
+  it('that authenticates with a cookie is omitted with a note', () => {
     const { scenario, notes } = from([...join, open(room.replace(/\?.*/, ''), [], { cookie: 'sid=1' })]);
     expect(scenario.groups.length).toBe(1);
-    expect(notes.join()).toContain('left out: WebSocket wss://shop.example.com/rooms/r1; quilt-swarm new URL');
+    expect(notes.join()).toContain(
+      'not imported: WebSocket wss://shop.example.com/rooms/r1; create a scenario for it with quilt-swarm new URL',
+    );
   });
 });
 
-it('a request that is made again and again is one that repeats', () => {
+it('identical consecutive requests become one request with repeat', () => {
   const poll: Exchange = { url: `${SITE}/news`, afterMs: 1000 };
   const { options } = from([{ url: `${SITE}/` }, poll, poll, poll, { url: `${SITE}/end`, afterMs: 1000 }]);
   expect(options.requests.map(({ url, repeat }) => `${url} ${repeat}`)).toEqual(['/ 1', '/news 3', '/end 1']);
 });
 
-it('keeps the pauses of the person, and not those of the page', () => {
+it("keeps the user's think times, but not the page's own delays", () => {
   const { options } = from([
     { url: `${SITE}/` },
     { url: `${SITE}/late.css`, tookMs: 900 },
@@ -160,7 +162,7 @@ it('keeps the pauses of the person, and not those of the page', () => {
 
 describe('redirects', () => {
   const to = (location: string): Pick<Exchange, 'status' | 'answerHeaders'> => ({ status: 302, answerHeaders: [['location', location]] });
-  it('are followed by the client, and not made twice', () => {
+  it('are followed by the client, and not requested twice', () => {
     const exchanges = [
       { url: `${SITE}/login`, post: 'a=b', ...to('/home') },
       { url: `${SITE}/home`, ...to(`${SITE}/home/`) },
@@ -170,7 +172,7 @@ describe('redirects', () => {
     expect(sent(exchanges)).toEqual(['POST /login a=b', 'GET /home/']);
     expect(from(exchanges).options.redirects).toBe(10);
   });
-  it('may lead to another host of ours, which is a target then', () => {
+  it('may lead to another first-party host, which becomes a target', () => {
     const { scenario, options } = from([
       { url: 'http://example.com/', ...to(`${SITE}/`) },
       { url: `${SITE}/` },
@@ -180,7 +182,7 @@ describe('redirects', () => {
     expect(scenario.targets).toEqual({ example: 'http://example.com', shop: SITE });
     expect([options.baseUrl, ...options.requests.map(({ url }) => url)]).toEqual([SITE, 'http://example.com/', '/a', '/b']);
   });
-  it('are made one by one where a value in them is needed later, or where they lead elsewhere', () => {
+  it('become separate requests if a value in them is needed later, or if they lead to a third party', () => {
     const code = 'c0de-4711-abcd';
     const exchanges = [
       { url: `${SITE}/authorize`, ...to(`/callback?code=${code}`) },
@@ -203,7 +205,7 @@ describe('redirects', () => {
   });
 });
 
-describe('what went well for the person', () => {
+describe('the expected status', () => {
   const to = (location: string): Pick<Exchange, 'status' | 'answerHeaders'> => ({ status: 302, answerHeaders: [['location', location]] });
   const expectations = (exchanges: readonly Exchange[]): unknown[] => {
     const { options } = from(exchanges);
@@ -212,30 +214,30 @@ describe('what went well for the person', () => {
   const OK = [200, 299];
   const ELSEWHERE = [300, 399];
 
-  it('has failed when it is sent to a login page, which answers 200', () => {
+  it('treats a redirect to a login page as a failure, although that page returns 200', () => {
     const login = [{ url: `${SITE}/login`, post: 'user=ann', ...to('/home') }, { url: `${SITE}/home` }, { url: `${SITE}/api/me` }];
     expect(expectations(login)).toEqual([[OK], [OK, ELSEWHERE], undefined]);
   });
-  it('may be a redirect where that is all there was, and an answer that nothing has changed', () => {
+  it('allows a redirect if the recording has only that, and allows a 304', () => {
     const away = [
       { url: `${SITE}/out`, ...to('https://other.example.org/') },
       { url: `${SITE}/a`, status: 304 },
     ];
     expect(expectations(away)).toEqual([[OK], [ELSEWHERE], [OK, [304, 304]]]);
   });
-  it('is unknown of recordings without answers', () => {
+  it('is the default for recordings without responses', () => {
     expect(expectations([{ url: `${SITE}/`, status: 0 }])).toEqual([[[200, 399]], undefined]);
   });
 
   const ask = (post: object, answer: object = { data: {} }): Exchange => ({ url: `${SITE}/graphql`, post, answer });
   it.each<[string, Exchange, string, string?]>([
-    ['GraphQL by its name', ask({ query: 'query Cart($id: ID!) { cart(id: $id) { id } }' }), 'POST /graphql Cart', '$.errors'],
-    ['GraphQL by its first field', ask({ query: '# all\n{ users { id } }' }), 'POST /graphql users', '$.errors'],
-    ['GraphQL that is stored there', ask({ operationName: 'Cart', extensions: {} }), 'POST /graphql Cart', '$.errors'],
+    ['GraphQL with an operation name', ask({ query: 'query Cart($id: ID!) { cart(id: $id) { id } }' }), 'POST /graphql Cart', '$.errors'],
+    ['GraphQL without a name', ask({ query: '# all\n{ users { id } }' }), 'POST /graphql users', '$.errors'],
+    ['a persisted GraphQL query', ask({ operationName: 'Cart', extensions: {} }), 'POST /graphql Cart', '$.errors'],
     ['GraphQL that failed', ask({ query: 'mutation Pay { pay }' }, { errors: [{}] }), 'POST /graphql Pay'],
     ['JSON-RPC', ask({ jsonrpc: '2.0', id: 1, method: 'eth_call' }), 'POST /graphql eth_call', '$.error'],
-    ['a search of another kind', ask({ query: 'shoes' }), ''],
-  ])('%s is known by what it asks for, and by its errors', (_, exchange, name, errors) => {
+    ['a query that is not GraphQL', ask({ query: 'shoes' }), ''],
+  ])('%s gets a name from its operation, and a check for errors', (_, exchange, name, errors) => {
     const { options, scenario } = from([exchange]);
     const [request] = options.requests;
     expect(request?.name ?? '').toBe(name);
@@ -244,16 +246,16 @@ describe('what went well for the person', () => {
   });
 });
 
-describe('values that an answer gave', () => {
+describe('values from a response', () => {
   const TOKEN = 'eyJhbGciOi.J9.4711';
   const use = (headers: Record<string, string> = { authorization: `Bearer ${TOKEN}` }): Exchange => ({ url: `${SITE}/me`, headers });
   const capturesOf = (exchanges: readonly Exchange[]): unknown[] => from(exchanges).options.requests.map(({ captures }) => captures);
 
   it.each<[string, Exchange, object]>([
     ['JSON', { url: `${SITE}/login`, answer: { data: [{ 'access token': TOKEN }] } }, { access_token: '$.data[0]["access token"]' }],
-    ['a header field', { url: `${SITE}/login`, answerHeaders: [['X-Token', TOKEN]] }, { x_token: { header: 'x-token' } }],
+    ['a header', { url: `${SITE}/login`, answerHeaders: [['X-Token', TOKEN]] }, { x_token: { header: 'x-token' } }],
     [
-      'its scheme',
+      'a header with a scheme',
       { url: `${SITE}/login`, answerHeaders: [['Authorization', `Bearer ${TOKEN}`]] },
       { authorization: { header: 'authorization', regex: 'Bearer (\\S+)' } },
     ],
@@ -269,7 +271,7 @@ describe('values that an answer gave', () => {
       { csrf_token: { regex: 'name="csrf-token"[^>]*?\\scontent="([^"]*)' } },
     ],
     [
-      'a field',
+      'a form field',
       { url: `${SITE}/login`, answer: `<input value='${TOKEN}' type=hidden name=_t>` },
       { _t: { regex: "value='([^']*)[^>]*?\\sname=_t" } },
     ],
@@ -277,7 +279,7 @@ describe('values that an answer gave', () => {
     expect(capturesOf([login, use()])).toEqual([captures, {}]);
   });
 
-  it('come back in paths, queries, forms, JSON and text', () => {
+  it('are reused in paths, queries, forms, JSON and text', () => {
     const item = { id: 8, key: 'k-1234-xyz' };
     const exchanges: Exchange[] = [
       { url: `${SITE}/api/items`, answer: { page: 8, items: [{ id: 7 }, item] } },
@@ -295,7 +297,7 @@ describe('values that an answer gave', () => {
     ]);
   });
 
-  it('are no captures when the person had them first', () => {
+  it('are not captured if the user sent them first', () => {
     const exchanges = [
       { url: `${SITE}/search?q=room-4711-b`, answer: { query: 'room-4711-b' } },
       { url: `${SITE}/search?q=room-4711-b&page=2` },
@@ -304,7 +306,7 @@ describe('values that an answer gave', () => {
   });
 });
 
-it('passwords and keys are variables', () => {
+it('passwords and keys become variables', () => {
   const { scenario, options, notes } = from([
     { url: `${SITE}/login`, post: { user: 'ann', password: 'pass word', pin: 4711 } },
     { url: `${SITE}/a`, headers: { 'x-api-key': 'abc' }, post: 'new_password=p%24{x}' },
@@ -317,21 +319,21 @@ it('passwords and keys are variables', () => {
   expect(notes[0]).toContain('password, pin, x_api_key are variables, with their values');
 });
 
-it('a key that makes the server work only once is left out, and said', () => {
+it('an idempotency key is omitted with a note', () => {
   const { options, notes } = from([{ url: `${SITE}/charges`, post: { amount: 1 }, headers: { 'Idempotency-Key': 'KG5LxwFBepaKHyUD' } }]);
   expect([options.headers, options.requests[0]?.headers]).toEqual([{}, {}]);
-  expect(notes).toEqual([expect.stringContaining('left out: Idempotency-Key')]);
+  expect(notes).toEqual([expect.stringContaining('not imported: Idempotency-Key')]);
 });
 
-it('cookies are kept when the recording had some; those from before it are sent as they were', () => {
+it('enables cookies if the recording has some, and sends preexisting ones unchanged', () => {
   const cookie = (value: string): Exchange => ({ url: `${SITE}/`, headers: { cookie: value }, answerHeaders: [['set-cookie', 'own=1']] });
   const { options, scenario, notes } = from([cookie('sid=abc; _ga=1'), cookie('sid=abc; own=1')]);
   expect([options.cookies, options.headers, scenario.variables]).toEqual([true, { cookie: 'sid=abc' }, { cookie: 'sid=abc' }]);
-  expect(notes[1]).toContain('begins logged in');
+  expect(notes[1]).toContain('starts logged in');
   expect(from([{ url: `${SITE}/` }]).options.cookies).toBe(false);
 });
 
-it('a long journey is cut into lists, and one that is too long for a scenario ends early', () => {
+it('a long journey is split into lists, and truncated if it exceeds the scenario size limit', () => {
   const many = (count: number, post?: object): Exchange[] =>
     Array.from({ length: count }, (_, at) => ({ url: `${SITE}/p/a${at}`, ...(post && { post }) }));
   const { options } = from(many(450));
@@ -340,7 +342,7 @@ it('a long journey is cut into lists, and one that is too long for a scenario en
   expect(cut.notes[0]).toMatch(/^only the first 1\d of 30 requests/);
 });
 
-it('uploaded files that the recording lacks are named with their fields, and so is a form of which nothing was kept', () => {
+it('notes the uploaded files that the recording lacks with their fields, and a form without a body', () => {
   const type = { name: 'content-type', value: 'multipart/form-data; boundary=b' };
   const part = (name: string, file: string) => `--b\r\nContent-Disposition: form-data; name="${name}"; filename="${file}"\r\n\r\n\r\n`;
   const entry = (path: string, text: string): object => ({
@@ -352,12 +354,12 @@ it('uploaded files that the recording lacks are named with their fields, and so 
   const { notes, options } = imported(JSON.stringify({ log: { entries } }));
   expect(options.requests.map(({ multipart }) => Object.keys(multipart ?? {}))).toEqual([['a', 'b'], []]);
   expect(notes).toEqual([
-    "uploaded files are not in it: put my photo.png, c.pdf beside the scenario, and write a: { file: './my photo.png' }, b: { file: './c.pdf' } under multipart",
-    'the recording lacks the body of POST /lost: write it there, under multipart, form or json',
+    "the recording lacks the uploaded files: put my photo.png, c.pdf next to the scenario, and add a: { file: './my photo.png' }, b: { file: './c.pdf' } under multipart",
+    'the recording lacks the body of POST /lost: add it under multipart, form or json',
   ]);
 });
 
-describe('as each tool writes it', () => {
+describe('HAR output of each tool', () => {
   const field = (name: string, value: string): object => ({ name, value });
   const at = (second: number): string => `2026-03-01T10:00:0${second}`;
   const JSON_TYPE = 'application/json';
@@ -464,7 +466,7 @@ describe('as each tool writes it', () => {
     expect(notes).toEqual([]);
   });
 
-  it('Chromium, of a page with a worker, an upload and without cookies', () => {
+  it('Chromium, with a service worker, an upload and no cookies', () => {
     const post =
       '--b\r\nContent-Disposition: form-data; name="a"\r\n\r\nb\r\n--b\r\nContent-Disposition: form-data; name="f"; filename="x.pdf"\r\nContent-Type: application/pdf\r\n\r\n\r\n--b--\r\n';
     const entries = [true, false].map((isByWorker) => ({
@@ -503,13 +505,13 @@ describe('Playwright', () => {
   });
   const read = (...entries: object[]) => imported(JSON.stringify({ log: { entries } }), { name: 'x.har' });
 
-  it('writes no body of an upload, which is told', () => {
+  it('omits the body of an upload, which gets a note', () => {
     const type = { name: 'content-type', value: 'multipart/form-data; boundary=b' };
     const { options, notes } = read(entry({ headers: [type], postData: null }), entry({ url: `${SITE}/b`, bodySize: 9 }), entry({}));
     expect(options.requests[0]?.headers).toEqual({});
-    expect(notes).toEqual([expect.stringContaining('lacks the body of POST /up, POST /b: write')]);
+    expect(notes).toEqual([expect.stringContaining('lacks the body of POST /up, POST /b: add')]);
   });
-  it('tells the time of messages in milliseconds', () => {
+  it('records message times in milliseconds', () => {
     const startMs = 1_798_002_599_771.9;
     const said = ['hello', 'here I am', 'and now I type'].map((data, at) => ({ type: 'send', time: startMs + at * 700, opcode: 1, data }));
     const socket = entry({ method: 'GET', url: 'wss://shop.example.com/' }, { _resourceType: 'websocket', _webSocketMessages: said });
@@ -524,24 +526,24 @@ describe('files', () => {
     const made = importScenario({ name, text });
     return made.ok ? made.value.notes : made.problems.map(({ message }) => message);
   };
-  it('with a byte order mark, without contents, with answers in base64', () => {
+  it('are accepted with a byte order mark, without contents, and with Base64 responses', () => {
     expect(imported(`\ufeff${good}`).options.requests.length).toBe(2);
     expect(
       imported(JSON.stringify({ log: { entries: [{ request: { method: 'GET', url: `${SITE}/` } }] } }), { name: 'x.har' }).notes,
     ).toEqual([]);
   });
-  it('that were cut off are read as far as they go', () => {
-    expect(problemOf(good.slice(0, -300))).toEqual(['the file ends in the middle, after 1 whole requests']);
-    expect(problemOf(good.slice(0, 400))).toEqual(['ends within its first request']);
-    expect(problemOf(good.slice(0, 40))).toEqual(['is no HAR file: it has no log.entries']);
+  it('are read as far as possible if truncated', () => {
+    expect(problemOf(good.slice(0, -300))).toEqual(['the file is truncated after 1 complete requests']);
+    expect(problemOf(good.slice(0, 400))).toEqual(['is truncated within its first request']);
+    expect(problemOf(good.slice(0, 40))).toEqual(['is not a HAR file: it has no log.entries']);
   });
-  it('with endless words, tags and quotes in them are read all the same', () => {
+  it('are read despite extremely long words, tags and quotes', () => {
     const pages = ['a'.repeat(1e6), '<input'.repeat(1e5), 'token="'.repeat(1e5), '<input name=a value=1>'.repeat(1e5)];
     expect(from(pages.map((answer) => ({ url: `${SITE}/`, answer }))).options.requests).toMatchObject([{ repeat: 4 }]);
   });
-  it('that are none, or have nothing in them, say so', () => {
-    expect(problemOf('<html>')).toEqual(['is no HAR file: it has no log.entries']);
-    expect(problemOf(harOf([]))).toEqual(['has no requests in it']);
+  it('are rejected if they are not HAR or are empty', () => {
+    expect(problemOf('<html>')).toEqual(['is not a HAR file: it has no log.entries']);
+    expect(problemOf(harOf([]))).toEqual(['contains no requests']);
     expect(problemOf(harOf([{ url: `${SITE}/a.css` }]))).toEqual(['has no requests that a load test would make']);
   });
 });

@@ -1,4 +1,5 @@
-// SIPp's XML as a group that runs it: what the file asks of a command line is seen from the names in it.
+// Tests the import of a SIPp XML scenario as a group that runs it. The required command-line options are inferred from
+// the keywords in the file.
 
 import { describe, expect, it } from 'vitest';
 import type { SippOptions } from '../../node/endpoints/sipp/options.ts';
@@ -14,13 +15,13 @@ const read = (text: string, beside: ImportSource['beside'] = []) => {
 };
 const table = (name: string, text: string) => ({ name, text });
 
-it('a plain call needs its server, and nothing else', () => {
+it('a plain call needs only its server', () => {
   const { options, notes, needsSource } = read(xml(INVITE));
   expect(options).toMatchObject({ server: '127.0.0.1:5060', scenario: './calls/my-call.xml', inject: [], user: 'service', keys: {} });
   expect([needsSource, notes.length]).toEqual([true, 1]);
 });
 
-it('what -key, -au, -ap and -d gave is there to be filled in', () => {
+it('values from -key, -au, -ap and -d become placeholders', () => {
   const { options, notes } = read(xml(INVITE, '<pause/>', '<send>X: [room]\n[authentication]</send>'));
   expect(options).toMatchObject({ keys: { room: '' }, auth: { user: 'user' }, calls: { length: 5000 } });
   expect(notes.join()).toMatch(/\[room\].*-ap/);
@@ -32,26 +33,30 @@ it('what -key, -au, -ap and -d gave is there to be filled in', () => {
 describe('users', () => {
   const fields = xml(INVITE, '<send>[field0] [field1]</send>');
   it.each<[string, ImportSource['beside'], string[]]>([
-    ['the only table that fits', [table('calls/a.csv', 'name,x\n1,2'), table('calls/b.csv', 'SEQUENTIAL\nann;one')], ['./calls/b.csv']],
     [
-      'the one of its name',
+      'come from the only suitable CSV file',
+      [table('calls/a.csv', 'name,x\n1,2'), table('calls/b.csv', 'SEQUENTIAL\nann;one')],
+      ['./calls/b.csv'],
+    ],
+    [
+      "come from the CSV file with the scenario's name",
       [table('calls/my-call.csv', 'RANDOM\r\nann;one'), table('calls/b.csv', 'USER\nann;one')],
       ['./calls/my-call.csv'],
     ],
   ])('%s', (_, beside, inject) => {
     const { options, notes } = read(fields, beside);
     expect(options.inject).toEqual(inject);
-    expect(notes[0]).toContain('its users are from');
+    expect(notes[0]).toContain('users are read from');
   });
   it.each<[string, ImportSource['beside']]>([
-    ['when there is a choice', [table('calls/a.csv', 'USER\na;b'), table('calls/b.csv', 'USER\na;b')]],
+    ['among several candidates', [table('calls/a.csv', 'USER\na;b'), table('calls/b.csv', 'USER\na;b')]],
     ['with too few columns', [table('calls/a.csv', 'SEQUENTIAL\nann')]],
-  ])('none %s: the import says so, and so does who checks the scenario', (_, beside) => {
+  ])('are not chosen %s, which both the import and validation report', (_, beside) => {
     const made = importScenario({ name: 'calls/my-call.xml', text: fields, beside });
     expect(made.ok && made.value.notes[0]).toContain('a CSV file with 2 columns');
-    expect(() => read(fields, beside)).toThrow('takes [field1] of a file, and there is none');
+    expect(() => read(fields, beside)).toThrow('uses [field1], but there is no injection file');
   });
-  it('as the XML names them', () => {
+  it('come from the file that the XML names', () => {
     const named = xml(INVITE, '<send>[field0 file="people.csv"]</send>');
     expect(read(named, [table('calls/people.csv', 'SEQUENTIAL\nann')]).options.inject).toEqual(['./calls/people.csv']);
     expect(read(named).notes[0]).toContain('calls/people.csv');
@@ -59,9 +64,9 @@ describe('users', () => {
 });
 
 it.each([
-  [xml('<recv request="INVITE"/>', '<send>x</send>'), /^waits for calls/],
+  [xml('<recv request="INVITE"/>', '<send>x</send>'), /^only waits for calls/],
   [xml('<sendCmd>x</sendCmd>', INVITE), /3PCC/],
-  [xml(''), /^sends nothing/],
-])('refuses what makes no load', (text, message) => {
+  [xml(''), /^sends no messages/],
+])('rejects a scenario that generates no load', (text, message) => {
   expect(importScenario({ name: 'x.xml', text })).toMatchObject({ ok: false, problems: [{ message: expect.stringMatching(message) }] });
 });

@@ -140,7 +140,7 @@ describe('the throughput chart', () => {
     expect(lines('media')).toEqual([]);
   });
 
-  it('knows every kind of request that an endpoint type declares', () => {
+  it('covers every kind of request that an endpoint type declares', () => {
     const declared = endpointTypes
       .flatMap((type) => type.metrics)
       .flatMap(({ name, requests }) => (requests === undefined ? [] : [`${name} ${requests.failed} ${requests.passed}`]));

@@ -1,4 +1,4 @@
-// Thresholds that choose nodes by their region or vendor.
+// Tests thresholds that select nodes by region or provider.
 
 import { describe, expect, it } from 'vitest';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';
@@ -51,12 +51,12 @@ describe('a threshold on node labels', () => {
     expect(judge('http_reqs{region:ue}', 'count==0')).toMatchObject({ state: 'no-samples', why: 'no node with these labels had load' });
   });
 
-  it("leaves the name to a group's own tag", () => {
+  it("gives precedence to a group's tag of the same name", () => {
     const [threshold] = parsed(scenario("'http_req_duration{region:eu}': max<1", 'tags: { region: eu }')).thresholds;
     expect([threshold?.tags, threshold?.nodeLabels]).toEqual([{ region: 'eu' }, undefined]);
   });
 
-  it('is refused for a metric that is not kept by label', () => {
-    expect(problemLines(scenario("'ep_failed{region:eu}': count<1"))).toEqual([expect.stringContaining('ep_failed carries no tag region')]);
+  it('is rejected for a metric that is not aggregated by label', () => {
+    expect(problemLines(scenario("'ep_failed{region:eu}': count<1"))).toEqual([expect.stringContaining('ep_failed has no tag region')]);
   });
 });

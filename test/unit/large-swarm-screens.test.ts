@@ -1,4 +1,4 @@
-// The terminal's screens with 1,000 nodes, after a region was lost: they stay short, and show the committee.
+// Tests the terminal output for 1,000 nodes after the loss of a region. It must stay short and show the committee.
 
 import { expect, it } from 'vitest';
 import type { NodeSummary } from '../../node/report/summary-types.ts';
@@ -29,7 +29,7 @@ const statusNodes = members.map(({ isLost, isTainted, ...member }): StatusNode =
   return { ...member, load, voter: !load, state: isLost ? 'lost' : 'live', shards: load && !isLost ? 5 : 0, cores: 4, health };
 });
 
-it('status summarizes a large swarm by place', () => {
+it('status summarizes a large swarm by location', () => {
   expect(statusNodeLines({ nodes: statusNodes, coordinator: 'id-2' }, 80, style).join('\n')).toMatchInlineSnapshot(`
     " nodes           live  lost  tainted  shards
      aws eu-west-1    168              4     835
@@ -64,10 +64,10 @@ it('status lists a small swarm in full', () => {
   `);
 });
 
-it('the live view warns that its figures may be old while no coordinator is reachable', () => {
+it('the live view warns that its metrics may be stale while no coordinator is reachable', () => {
   const { board } = feed.state(300, 0, 1);
   const silent = withSilenceWarning(board, 41_600);
-  const warning = '! no coordinator with a majority is reachable; these figures may be out of date';
+  const warning = '! no coordinator with a majority is reachable; these metrics may be out of date';
   expect(renderBoard(silent, { columns: 80, rows: 24 }, style)).toContain(` ${warning}`);
   expect(renderPlain(silent)).toContain(warning);
   expect(withSilenceWarning(board, 0)).toBe(board);

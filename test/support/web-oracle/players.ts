@@ -1,4 +1,4 @@
-// One journey through the web, played by three clients: Chromium with real pages and forms, curl, and the http type.
+// Runs the same web journey with three clients: Chromium with real pages and forms, curl, and the http endpoint type.
 
 import { execFile } from 'node:child_process';
 import dns from 'node:dns';
@@ -8,12 +8,12 @@ import type { Browser, Page } from 'playwright-core';
 import { startLab } from '../worker-lab.ts';
 import type { Recorder } from './server.ts';
 
-/** What a person does. `to`: a place of the recorder. */
+/** One user action. `to` is a location on the recording server. */
 export interface Step {
   readonly to: string;
   readonly method?: 'GET' | 'POST' | 'PUT' | 'DELETE' | 'HEAD';
   readonly form?: Readonly<Record<string, string | readonly string[]>>;
-  /** A form with files: field -> path of a file, besides `form`. */
+  /** Files to upload in addition to `form`, as field name -> file path. */
   readonly files?: Readonly<Record<string, string>>;
   readonly text?: string;
 }
@@ -38,7 +38,7 @@ export const chromiumPlayer =
 async function stepInPage(page: Page, step: Step, url: string): Promise<void> {
   const { method = 'GET', files = {}, text } = step;
   const isForm = step.form !== undefined || step.files !== undefined;
-  // A 204 leaves the page where it is, and playwright calls that an error.
+  // A 204 does not navigate, which Playwright reports as an error.
   if (method === 'GET' && !isForm) return void (await page.goto(url).catch(() => {}));
   const { origin } = new URL(url);
   if (new URL(page.url()).origin !== origin) await page.goto(`${origin}/blank`);
@@ -85,7 +85,7 @@ export const curlPlayer: Player = async (steps, recorder) => {
   await promisify(execFile)('curl', args).catch(() => {});
 };
 
-/** Browsers and curl know by themselves where names below localhost are (RFC 6761, 6.3). */
+/** Browsers and curl resolve names under localhost to loopback without DNS (RFC 6761, 6.3), so this client must too. */
 function withLocalNames<T>(work: () => Promise<T>): Promise<T> {
   const { lookup } = dns;
   const near = (host: string, ...others: unknown[]): void =>

@@ -1,29 +1,29 @@
-// The servers of the comparison with browsers and curl: two ports and a few names, and everything that comes in is
-// written down as the server understands it.
+// Recording servers for the comparison with browsers and curl. They listen on two ports under several host names, and
+// record every request as the server parsed it.
 
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 
-/** A request as it was received. Places are written by name: `one/path`. */
+/** A received request. Locations are written with the origin's name, e.g. `one/path`. */
 export interface Seen {
   readonly request: string;
   readonly cookie: string;
   readonly body: string;
-  /** Of which connection, counted from 1 in the order of their first requests. */
+  /** Connection number, counted from 1 in the order of first requests. */
   readonly connection: number;
 }
 
 export interface Recorder {
-  /** `one/path?query` -> a URL; names are in `places`. */
+  /** Converts `one/path?query` to a URL. The names are defined in `origins`. */
   readonly urlOf: (place: string) => string;
-  /** What came since the last call. */
+  /** Returns the requests received since the last call. */
   readonly take: () => Seen[];
   readonly ports: readonly number[];
   readonly close: () => void;
 }
 
-/** Name -> host and which of the two ports. */
+/** Maps each origin name to a host and one of the two ports. */
 const places: Readonly<Record<string, readonly [host: string, port: 0 | 1]>> = {
   one: ['127.0.0.1', 0],
   two: ['127.0.0.1', 1],
@@ -32,7 +32,7 @@ const places: Readonly<Record<string, readonly [host: string, port: 0 | 1]>> = {
   other: ['other.localhost', 0],
 };
 
-/** Path -> status, and fields with places in them. Everything else is a page. */
+/** Maps a path to a status and headers, which may contain origin names. Any other path returns a page. */
 const answers: Readonly<Record<string, readonly [status: number, fields: Readonly<Record<string, string | readonly string[]>>]>> = {
   '/login': [302, { location: '/home', 'set-cookie': ['sid=s1; HttpOnly', 'theme=dark; Path=/'] }],
   '/home': [308, { location: '/home/' }],
@@ -123,7 +123,7 @@ export async function startRecorder(): Promise<Recorder> {
     request.on('data', (chunk: Buffer) => chunks.push(chunk));
     request.on('end', async () => {
       const { host, cookie = '', 'content-type': type = '' } = request.headers;
-      // What browsers ask for by themselves.
+      // Skip the requests that browsers make automatically.
       if (request.url !== '/favicon.ico' && request.url !== '/blank') {
         if (!connections.has(request.socket)) connections.set(request.socket, connections.size + 1);
         const connection = connections.get(request.socket) ?? 0;
@@ -157,7 +157,7 @@ export async function startRecorder(): Promise<Recorder> {
   };
 }
 
-/** Forms with files as what is in them: everybody draws a boundary of their own. */
+/** Describes a multipart form by its contents, because each client generates a different boundary. */
 async function bodyText(body: Buffer, type: string): Promise<string> {
   if (!type.startsWith('multipart/')) return body.toString('latin1') === '' ? '' : `${type.split(';')[0]} ${body.toString('latin1')}`;
   const form = await new Response(new Uint8Array(body), { headers: { 'content-type': type } }).formData();
