@@ -1,5 +1,5 @@
-// The table of rights at Google against what the client really calls: one story that goes through everything, and the
-// role that is made from the table.
+// Checks the table of GCE permissions against the API methods that the client really calls, in one test that exercises
+// every operation. Also checks the role generated from the table.
 
 import { expect, it } from 'vitest';
 import { cloudType } from '../../bootstrap/clouds/gce/index.ts';
@@ -7,16 +7,16 @@ import { methodRights } from '../../bootstrap/clouds/gce/permissions.ts';
 import { startFakeGoogle } from '../support/clouds/gce.ts';
 import { filter, gceOrder, listGce, never, openGce, region } from '../support/clouds/gce-lab.ts';
 
-it('has every method that is called and no other', async () => {
+it('lists exactly the methods that are called', async () => {
   const google = await startFakeGoogle();
   try {
     const cloud = await openGce(google);
     const order = gceOrder({ address: 'reserved', count: 1 });
     expect(await cloud.validate(order)).toEqual([]);
     expect(await cloud.validate({ ...order, image: 'projects/lab-123456/global/images/own' })).toEqual([]);
-    // An instance that the list does not show yet is followed by its operation, and then read by itself.
+    // An instance that is not listed yet is tracked through its operation, and then read individually.
     google.project.lagLooks = 3;
-    // The second time everything is there already, and is looked at.
+    // On the second launch, all resources already exist and are only read.
     await cloud.launch(order, never);
     await cloud.launch(order, never);
     for (let looks = 0; looks < 3; looks++)
@@ -34,7 +34,7 @@ it('has every method that is called and no other', async () => {
   }
 });
 
-it('becomes a role of single permissions, each once', () => {
+it('generates a role of individual permissions without duplicates', () => {
   const lines = (cloudType.leastRights?.() ?? '').split('\n');
   const permissions = lines.filter((line) => line.startsWith('- '));
   expect(permissions.length).toBeGreaterThan(15);

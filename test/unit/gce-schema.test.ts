@@ -1,31 +1,31 @@
-// Google's schema as a judge: planted mistakes show that it would have noticed, in a message, a route, a parameter, and
-// in a request to the fake.
+// Validation against Google's API schema. Deliberate mistakes in a message, a route, a parameter and a request to the
+// mock show that the validation detects them.
 
 import { describe, expect, it } from 'vitest';
 import { startFakeGoogle } from '../support/clouds/gce.ts';
 import { filter, openGce } from '../support/clouds/gce-lab.ts';
 import { messageComplaints, queryComplaints, routeOf } from '../support/clouds/gce-schema.ts';
 
-describe('the schema of Google', () => {
+describe("Google's API schema", () => {
   const good = { name: 'x', disks: [{ boot: true }], scheduling: { provisioningModel: 'SPOT', maxRunDuration: { seconds: '60' } } };
-  it('has nothing against a right instance', () => {
+  it('accepts a valid instance', () => {
     expect(messageComplaints('Instance', good)).toEqual([]);
   });
 
   it.each([
     ['an unknown field', { ...good, machineTyp: 'x' }],
     ['an unknown nested field', { ...good, scheduling: { maxRunDurationS: 60 } }],
-    ['a word that no enum has', { ...good, scheduling: { provisioningModel: 'spot' } }],
-    ['an object for an array', { ...good, disks: { boot: true } }],
-    ['a number for a 64-bit integer', { ...good, scheduling: { maxRunDuration: { seconds: 60 } } }],
+    ['an unknown enum value', { ...good, scheduling: { provisioningModel: 'spot' } }],
+    ['an object instead of an array', { ...good, disks: { boot: true } }],
+    ['a number instead of a 64-bit integer string', { ...good, scheduling: { maxRunDuration: { seconds: 60 } } }],
     ['a number in labels', { ...good, labels: { a: 1 } }],
-    ['a name of every object', { ...good, toString: 'x' }],
-    ['no object', null],
-  ])('notices %s', (_title, value) => {
+    ['a field named like an Object.prototype member', { ...good, toString: 'x' }],
+    ['a value that is not an object', null],
+  ])('detects %s', (_title, value) => {
     expect(messageComplaints('Instance', value)).not.toEqual([]);
   });
 
-  it('knows routes and their parameters', () => {
+  it('resolves routes and validates their parameters', () => {
     const path = '/compute/v1/projects/p/zones/z/instances';
     const method = routeOf('POST', path)?.method;
     expect(method?.name).toBe('Instances.Insert');
@@ -37,7 +37,7 @@ describe('the schema of Google', () => {
     expect(routeOf('GET', '/compute/v1/projects/p/global/images/family/f')?.method.name).toBe('Images.GetFromFamily');
   });
 
-  it('is asked about every request: a mistake is refused and noted', async () => {
+  it('validates every request, and rejects and records an invalid one', async () => {
     const google = await startFakeGoogle();
     try {
       const metadata = `${google.url}/computeMetadata/v1/instance/service-accounts/default/token`;
@@ -52,7 +52,7 @@ describe('the schema of Google', () => {
     }
   });
 
-  it('is asked about every answer too', async () => {
+  it('validates every response too', async () => {
     const google = await startFakeGoogle();
     try {
       const cloud = await openGce(google);

@@ -1,6 +1,6 @@
-// The GCE cloud story by story over the fake of Google's API: what a machine is asked for with, throttling, lost
-// answers, plan B, spot, addresses, endings, wrong orders. After each story the fake must have no complaint: everything
-// that was sent and answered fits Google's schema. Time is the fake's.
+// Tests the GCE provider against a mock of Google's API: instance requests, throttling, lost responses, fallbacks, spot
+// instances, addresses, termination and invalid launch requests. After each test, all requests and responses must have
+// matched Google's schema. The mock controls the clock.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type Cloud, type LaunchOrder, MARKS } from '../../bootstrap/cloud.ts';
@@ -34,7 +34,7 @@ afterEach(async () => {
   expect(google.complaints).toEqual([]);
 });
 
-describe('a machine', () => {
+describe('an instance', () => {
   it.each([
     ['e2-standard-4', 'pd-balanced', 'amd64'],
     ['n2d-highcpu-8', 'pd-balanced', 'amd64'],
@@ -43,14 +43,14 @@ describe('a machine', () => {
     ['c4-standard-4', 'hyperdisk-balanced', 'amd64'],
     ['n4d-standard-4', 'hyperdisk-balanced', 'amd64'],
     ['c4a-standard-4', 'hyperdisk-balanced', 'arm64'],
-  ])('of type %s has a disk and an image that it takes', (machineType, disk, architecture) => {
+  ])('of type %s gets a compatible disk and image', (machineType, disk, architecture) => {
     const place = { zone: 'europe-west1-b', machineType, market: 'spot' as const };
     const body = insertBody({ ...gceOrder(), image: null }, 0, place, SETTINGS, NEEDS);
     expect(JSON.stringify(body.disks)).toContain(`zones/europe-west1-b/diskTypes/${disk}"`);
     expect(imageOf(null, machineType)).toMatch(new RegExp(`-${architecture}$`));
   });
 
-  it('carries the marks, its user data and its own end, and no service account', async () => {
+  it('has the tags, its user data and a maximum run duration, and no service account', async () => {
     await launch({ count: 1 });
     const [body] = bodies();
     expect(body).toMatchObject({
@@ -62,7 +62,7 @@ describe('a machine', () => {
     expect(body).not.toHaveProperty('serviceAccounts');
   });
 
-  it('acts as the service account that the operator names', async () => {
+  it('uses the service account that the operator specifies', async () => {
     google.environment.QUILT_GCE_SERVICE_ACCOUNT = 'load@lab-123456.iam.gserviceaccount.com';
     await launch({ count: 1 });
     const scopes = ['https://www.googleapis.com/auth/cloud-platform'];
@@ -75,7 +75,7 @@ describe('a machine', () => {
     ['h3-standard-88', 'TERMINATE'],
     ['g2-standard-4', 'TERMINATE'],
     ['c3-highcpu-192-metal', 'TERMINATE'],
-  ])('of type %s is told what it can do when its host is repaired', (machineType, policy) => {
+  ])('of type %s gets a supported host maintenance policy', (machineType, policy) => {
     const place = { zone: 'europe-west1-b', machineType, market: 'on-demand' as const };
     expect(insertBody(gceOrder(), 0, place, SETTINGS, NEEDS)).toMatchObject({ scheduling: { onHostMaintenance: policy } });
   });
@@ -83,13 +83,13 @@ describe('a machine', () => {
   it.each([
     ['z3-highmem-14-standardlssd', 'MIGRATE', 2],
     ['z3-highmem-88-standardlssd', 'TERMINATE', 4],
-  ])('of type %s is asked for again with the word that Google wants', async (machineType, policy, calls) => {
+  ])('of type %s is requested again with the maintenance policy that Google requires', async (machineType, policy, calls) => {
     const { instances, refusals } = await launch({ machineTypes: [machineType], zones: ['us-central1-a'], count: 2 });
     expect({ refusals, count: instances.length, asked: callsOf('Instances.Insert') }).toEqual({ refusals: [], count: 2, asked: calls });
     for (const { scheduling } of bodies()) expect(scheduling).toMatchObject({ onHostMaintenance: policy });
   });
 
-  it('of a type without spot machines is one of the other market, where the order admits it', async () => {
+  it('of a type without spot instances falls back to on-demand if the request allows it', async () => {
     const of = { machineTypes: ['z3-highmem-14-standardlssd'], count: 1 };
     expect(await launch({ ...of, markets: ['spot'] })).toMatchObject({
       instances: [],
@@ -98,7 +98,7 @@ describe('a machine', () => {
     expect(await launch({ ...of, runId: 'run2', markets: ['spot', 'on-demand'] })).toMatchObject({ instances: [{ market: 'on-demand' }] });
   });
 
-  it('has a disk with room for its image', async () => {
+  it('has a disk large enough for its image', async () => {
     await launch({ count: 1 });
     await launch({ count: 1, runId: 'run2', image: 'projects/lab-123456/global/images/own' });
     const disks = bodies().flatMap((body) => body.disks as Json[]);
@@ -108,7 +108,7 @@ describe('a machine', () => {
   it.each([
     ['default', 'global/networks/default'],
     [`projects/${HOST_PROJECT}/regions/us-central1/subnetworks/shared`, `projects/${HOST_PROJECT}/global/networks/shared`],
-  ])('in the subnetwork %s alone is in the network of that', async (subnetwork, network) => {
+  ])('with only the subnetwork %s set uses the network of that subnetwork', async (subnetwork, network) => {
     google.environment.QUILT_GCE_SUBNETWORK = subnetwork;
     google.environment.QUILT_GCE_NETWORK = '';
     const cloud = await open();
@@ -120,7 +120,7 @@ describe('a machine', () => {
     expect(google.project.firewalls.size).toBe(0);
   });
 
-  it('may be in the network of another project, whose rule is made and taken away there', async () => {
+  it("may use another project's network, where its firewall rule is created and deleted", async () => {
     google.environment.QUILT_GCE_NETWORK = `projects/${HOST_PROJECT}/global/networks/shared`;
     const cloud = await open();
     expect(await cloud.validate(gceOrder())).toEqual([]);
@@ -130,7 +130,7 @@ describe('a machine', () => {
     expect(google.project.firewalls.size).toBe(0);
   });
 
-  it('is ended by Google after its time, without any call of ours', async () => {
+  it('is deleted by Google after its maximum run duration, without an API call', async () => {
     await launch();
     const calls = google.calls.length;
     google.project.advance(600_000);
@@ -138,7 +138,7 @@ describe('a machine', () => {
     expect(google.calls.length).toBe(calls);
   });
 
-  it('is reached at its mesh port only, by a rule that holds for machines of this run', async () => {
+  it("is reachable only on its mesh port, through a firewall rule for this run's instances", async () => {
     await launch();
     const [rule] = [...google.project.firewalls.values()];
     expect(rule).toMatchObject({
@@ -149,19 +149,19 @@ describe('a machine', () => {
     for (const { tags } of bodies()) expect(tags).toEqual({ items: ['quilt-run1-us-central1'] });
   });
 
-  it('has no rule without a mesh port, and no public address when none is wanted', async () => {
+  it('has no firewall rule without a mesh port, and no public address unless requested', async () => {
     const { instances } = await launch({ meshPort: 0, address: 'none', count: 1 });
     expect(google.project.firewalls.size).toBe(0);
     expect(instances).toMatchObject([{ publicAddress: null, privateAddress: expect.stringMatching(/^10\./) }]);
   });
 
-  it('is asked for on the spot market with what that market wants', async () => {
+  it('is requested on the spot market with the required scheduling options', async () => {
     const { instances } = await launch({ markets: ['spot'], count: 1 });
     expect(instances).toMatchObject([{ market: 'spot' }]);
     expect(bodies()[0]).toMatchObject({ scheduling: { provisioningModel: 'SPOT', onHostMaintenance: 'TERMINATE' } });
   });
 
-  it('has a name and a request id that follow from the order', () => {
+  it('has a name and a request ID derived from the launch request', () => {
     expect(requestIdOf('a', 'b')).toBe(requestIdOf('a', 'b'));
     expect(requestIdOf('a', 'b')).not.toBe(requestIdOf('ab'));
     for (let index = 0; index < 50; index++)
@@ -172,27 +172,27 @@ describe('a machine', () => {
     expect(ruleName('r'.repeat(40), 'northamerica-northeast1').length).toBeLessThanOrEqual(63);
   });
 
-  it('without all marks is none of ours', () => {
+  it('is not recognized as ours unless it has all tags', () => {
     expect(instanceFrom({ name: 'x', zone: 'zones/us-central1-a', labels: { [MARKS.run]: 'run1' } })).toBeNull();
     expect(instanceFrom({ name: 'x', zone: 'zones/us-central1-a' })).toBeNull();
   });
 });
 
 describe('a launch', () => {
-  it('asks for a bounded number at once, spread over the zones, and finds all of them on all pages', async () => {
+  it('limits concurrent requests, spreads instances over the zones, and lists them across pages', async () => {
     const cloud = await open();
     google.project.operationMs = 60_000;
     const { instances } = await launch({ count: 60 }, cloud);
     expect(instances.length).toBe(60);
     expect(google.callsAtOnceMax).toBeGreaterThan(4);
     expect(google.callsAtOnceMax).toBeLessThanOrEqual(16);
-    // Calls wait for each other, machines do not: more are starting at once than there are calls.
+    // Only the calls are limited: more instances are starting than there are concurrent calls.
     expect(google.project.startingMax).toBeGreaterThan(32);
     expect(new Set(instances.map(({ zone }) => zone)).size).toBe(3);
     expect((await list(cloud)).length).toBe(60);
   });
 
-  it('waits while Google throttles, longer each time, and makes nothing twice', async () => {
+  it('backs off while Google throttles, and creates no duplicates', async () => {
     google.failNext(3, 403, 'rateLimitExceeded');
     google.failNext(1, 429, 'rateLimitExceeded');
     google.failNext(1, 503, 'backendError');
@@ -206,7 +206,7 @@ describe('a launch', () => {
     ['Instances.Insert', 4],
     ['Addresses.Insert', 2],
     ['Firewalls.Insert', 1],
-  ])('makes nothing twice when answers to %s are lost', async (method, count) => {
+  ])('creates no duplicates when responses to %s are lost', async (method, count) => {
     google.loseAnswers(count, method);
     const { instances, refusals } = await launch({ address: 'reserved' });
     expect({ refusals, count: instances.length }).toEqual({ refusals: [], count: 3 });
@@ -214,7 +214,7 @@ describe('a launch', () => {
     expect([google.project.machines.size, google.project.addresses.size, google.project.firewalls.size]).toEqual([3, 3, 1]);
   });
 
-  it('ends what it is told to end though the answers are lost', async () => {
+  it('terminates its resources even if the responses are lost', async () => {
     const cloud = await open();
     await launch({ address: 'reserved' }, cloud);
     for (const method of ['Instances.Delete', 'Addresses.Delete', 'Firewalls.Delete']) google.loseAnswers(2, method);
@@ -222,7 +222,7 @@ describe('a launch', () => {
     expect([google.project.machines.size, google.project.addresses.size, google.project.firewalls.size]).toEqual([0, 0, 0]);
   });
 
-  it('is the same machine when it is asked again before the list shows it', async () => {
+  it('returns the same instances when repeated before they are listed', async () => {
     google.project.lagLooks = 3;
     const cloud = await open();
     const first = await launch({}, cloud);
@@ -231,7 +231,7 @@ describe('a launch', () => {
     expect(google.project.machines.size).toBe(3);
   });
 
-  it('gives up on Google that stays silent, with a bounded number of tries', async () => {
+  it('gives up after a limited number of attempts when Google is unavailable', async () => {
     google.failNext(1000, 503, 'backendError');
     const { instances, refusals } = await launch();
     expect(instances).toEqual([]);
@@ -239,18 +239,18 @@ describe('a launch', () => {
     expect(google.calls.length).toBe(6);
   });
 
-  it('stops at a refusal that the next machine would get too', async () => {
+  it('stops at an error that would also affect the remaining instances', async () => {
     const cloud = await open();
     google.environment.QUILT_GCE_NETWORK = 'global/networks/other';
     const { instances, refusals } = await launch({ count: 50, meshPort: 0 }, await open());
     expect(instances).toEqual([]);
     expect(refusals).toMatchObject([{ cause: 'invalid' }]);
-    // Those in flight, and those that took their places before a refusal was read.
+    // The requests in flight, plus those that replaced them before an error was read.
     expect(callsOf('Instances.Insert')).toBeLessThanOrEqual(32);
     expect(await list(cloud)).toEqual([]);
   });
 
-  it('makes no machines when the port cannot be opened', async () => {
+  it('creates no instances when the port cannot be opened', async () => {
     google.environment.QUILT_GCE_NETWORK = 'global/networks/other';
     expect(await launch()).toMatchObject({ instances: [], refusals: [{ cause: 'invalid', message: expect.stringContaining('firewall') }] });
     expect(callsOf('Instances.Insert')).toBe(0);
@@ -258,7 +258,7 @@ describe('a launch', () => {
 });
 
 describe('an AI zone', () => {
-  it('is used when it is named, and its machines are listed and ended like others', async () => {
+  it('is used when specified, and its instances are listed and terminated like others', async () => {
     const cloud = await open();
     expect(await cloud.validate(gceOrder({ zones: ['us-central1-ai1a'] }))).toEqual([]);
     expect((await launch({ zones: ['us-central1-ai1a'] }, cloud)).instances.length).toBe(3);
@@ -269,14 +269,14 @@ describe('an AI zone', () => {
     expect(google.project.machines.size).toBe(0);
   });
 
-  it('is left out else', async () => {
+  it('is not used otherwise', async () => {
     expect(new Set((await launch({ count: 8 })).instances.map(({ zone }) => zone)).size).toBe(3);
     expect([...google.project.machines.keys()].join()).not.toContain('ai1a');
   });
 });
 
-describe('a zone that does not answer', () => {
-  it('of another region is nobody’s business', async () => {
+describe('an unreachable zone', () => {
+  it('in another region has no effect', async () => {
     google.project.silentZones.add('europe-west1-b');
     const cloud = await open();
     expect((await launch({}, cloud)).instances.length).toBe(3);
@@ -284,7 +284,7 @@ describe('a zone that does not answer', () => {
     expect(google.project.machines.size).toBe(0);
   });
 
-  it('keeps no machine elsewhere from being ended, and no run counts as ended before it answers', async () => {
+  it('does not block termination in other zones, and the run is not complete until it responds', async () => {
     const cloud = await open();
     await launch({}, cloud);
     google.project.silentZones.add('us-central1-b');
@@ -299,7 +299,7 @@ describe('a zone that does not answer', () => {
       refusals: [{ cause: 'unreachable', message: expect.stringContaining('us-central1-b') }],
     });
     expect([google.project.machines.size, google.project.firewalls.size]).toEqual([1, 1]);
-    // Nothing is seen, and that is no empty list.
+    // No instances are visible, which must not be reported as an empty list.
     for (const runId of ['run1', null]) expect(await cloud.list({ region, runId })).toMatchObject({ ok: false });
     expect((await launch({}, cloud)).refusals).toMatchObject([{ cause: 'unreachable' }]);
     expect((await cloud.check(region)).find(({ name }) => name === 'machines')).toMatchObject({ isOk: false });
@@ -309,8 +309,8 @@ describe('a zone that does not answer', () => {
   });
 });
 
-describe('plan B', () => {
-  it('goes to another zone, and asks an empty one once', async () => {
+describe('the fallback', () => {
+  it('moves to another zone, and tries an exhausted zone only once', async () => {
     google.project.exhausted.add('us-central1-a');
     const { instances, refusals } = await launch({ count: 6, zones: ['us-central1-a', 'us-central1-b'] });
     expect(instances.map(({ zone }) => zone)).toEqual(Array.from({ length: 6 }, () => 'us-central1-b'));
@@ -319,31 +319,31 @@ describe('plan B', () => {
     expect(before).toBeLessThanOrEqual(12);
   });
 
-  it('goes to another zone where one does not have the type at all', async () => {
+  it('moves to another zone when one does not offer the type', async () => {
     const { instances, refusals } = await launch({ machineTypes: ['n2-standard-2'], count: 6 });
     expect([...new Set(instances.map(({ zone }) => zone))].sort()).toEqual(['us-central1-a', 'us-central1-b']);
     expect({ count: instances.length, refusals }).toMatchObject({ count: 6, refusals: [{ cause: 'not-found' }] });
   });
 
-  it('goes to the next type in the order, and to no other', async () => {
+  it('moves to the next requested type, and to no other', async () => {
     google.project.exhausted.add('us-central1-a e2-standard-2');
     google.project.exhausted.add('us-central1-b e2-standard-2');
     google.project.exhausted.add('us-central1-c e2-standard-2');
     expect((await launch()).instances).toEqual([]);
     const { instances } = await launch({ runId: 'run2', machineTypes: ['e2-standard-2', 'n2-standard-2'], count: 4 });
     expect(instances.map(({ machineType }) => machineType)).toEqual(Array.from({ length: 4 }, () => 'n2-standard-2'));
-    // This zone does not have the type.
+    // This zone does not offer the type.
     expect(instances.map(({ zone }) => zone)).not.toContain('us-central1-c');
   });
 
-  it('falls back from spot to on-demand when the order says so', async () => {
+  it('moves from spot to on-demand if the request allows it', async () => {
     google.project.exhausted.add('spot');
     expect(await launch({ markets: ['spot'] })).toMatchObject({ instances: [] });
     const { instances } = await launch({ runId: 'run2', markets: ['spot', 'on-demand'] });
     expect(instances.map(({ market }) => market)).toEqual(['on-demand', 'on-demand', 'on-demand']);
   });
 
-  it('gives what the quota allows, and says so', async () => {
+  it('launches as many instances as the quota allows, and reports the quota', async () => {
     google.project.quotas.CPUS = 4;
     const { instances, refusals } = await launch({ count: 4 });
     expect(instances.length).toBeLessThan(4);
@@ -357,7 +357,7 @@ describe('plan B', () => {
 });
 
 describe('reserved addresses', () => {
-  it('are one for each machine, and given back with the last of them', async () => {
+  it('are allocated per instance, and released with the last instance', async () => {
     const cloud = await open();
     const { instances } = await launch({ address: 'reserved' }, cloud);
     expect(new Set(instances.map(({ publicAddress }) => publicAddress)).size).toBe(3);
@@ -369,13 +369,13 @@ describe('reserved addresses', () => {
     expect([google.project.addresses.size, google.project.firewalls.size]).toEqual([0, 0]);
   });
 
-  it('are given back at once for a machine that could not be had', async () => {
+  it('are released immediately if the instance cannot be launched', async () => {
     google.project.exhausted.add('us-central1-a').add('us-central1-b').add('us-central1-c');
     expect(await launch({ address: 'reserved' })).toMatchObject({ instances: [] });
     expect(google.project.addresses.size).toBe(0);
   });
 
-  it('over the quota are a refusal', async () => {
+  it('over the quota cause an error', async () => {
     google.project.quotas.STATIC_ADDRESSES = 2;
     const { instances, refusals } = await launch({ address: 'reserved' });
     expect(instances.length).toBeLessThanOrEqual(2);
@@ -386,7 +386,7 @@ describe('reserved addresses', () => {
     const cloud = await open();
     await launch({ address: 'reserved', count: 1 }, cloud);
     await launch({ address: 'reserved', count: 1, runId: 'run2' }, cloud);
-    // Also one that no machine holds just now.
+    // Including an address that is not attached to an instance.
     for (const address of google.project.addresses.values()) if (address.name.includes('run2')) address.status = 'RESERVED';
     expect((await endAll(cloud)).refusals).toEqual([]);
     expect([...google.project.addresses.keys()]).toEqual(['us-central1/quilt-run2-gce-0-0']);
@@ -395,7 +395,7 @@ describe('reserved addresses', () => {
 });
 
 describe('ending', () => {
-  it('deletes machines that powered themselves off, with what was around them', async () => {
+  it('deletes instances that powered themselves off, and their network resources', async () => {
     const cloud = await open();
     await launch({ count: 2, address: 'reserved' }, cloud);
     for (const machine of google.project.machines.values()) Object.assign(machine, { status: 'TERMINATED', endsAtMs: null });
@@ -404,7 +404,7 @@ describe('ending', () => {
     expect([google.project.machines.size, google.project.addresses.size, google.project.firewalls.size]).toEqual([0, 0, 0]);
   });
 
-  it('asks to come again while a machine is on its way out', async () => {
+  it('requests a retry while an instance is stopping', async () => {
     const cloud = await open();
     await launch({ count: 1 }, cloud);
     const [machine] = [...google.project.machines.values()];
@@ -415,7 +415,7 @@ describe('ending', () => {
     expect(google.project.firewalls.size).toBe(0);
   });
 
-  it('says what it could not end', async () => {
+  it('reports what it could not terminate', async () => {
     const cloud = await open();
     await launch({ count: 1 }, cloud);
     google.failNext(1, 403, 'forbidden');
@@ -425,7 +425,7 @@ describe('ending', () => {
     });
   });
 
-  it('leaves machines without our marks alone, whatever their id', async () => {
+  it('leaves instances without our tags alone, even if their ID is given', async () => {
     const cloud = await open();
     await launch({ count: 1 }, cloud);
     const [[key, machine] = ['', undefined]] = [...google.project.machines];
@@ -436,24 +436,24 @@ describe('ending', () => {
   });
 });
 
-describe('an order', () => {
+describe('a launch request', () => {
   it.each([
     ['region', { region: 'mars-north1' }, 'QUILT_GCE_NOT_FOUND'],
     ['zone', { zones: ['europe-west1-b'] }, 'QUILT_GCE_NOT_FOUND'],
     ['machine type', { machineTypes: ['e2-standard-2', 'x9-mega'] }, 'QUILT_GCE_NOT_FOUND'],
     ['image', { image: 'projects/lab-123456/global/images/none' }, 'QUILT_GCE_NOT_FOUND'],
-    ['name of an image', { image: 'debian' }, 'QUILT_GCE_ORDER'],
+    ['image name', { image: 'debian' }, 'QUILT_GCE_ORDER'],
     ['run id', { runId: 'Run_1' }, 'QUILT_GCE_ORDER'],
-    ['life of a machine', { wallMsMax: 1000 }, 'QUILT_GCE_ORDER'],
+    ['instance lifetime', { wallMsMax: 1000 }, 'QUILT_GCE_ORDER'],
     ['mesh port', { meshPort: 70_000 }, 'QUILT_GCE_ORDER'],
-    ['path for a type', { machineTypes: ['../../global'] }, 'QUILT_GCE_ORDER'],
-  ])('with a wrong %s is refused before anything is made', async (_title, changes, code) => {
+    ['type that is a path', { machineTypes: ['../../global'] }, 'QUILT_GCE_ORDER'],
+  ])('with an invalid %s is rejected before anything is created', async (_title, changes, code) => {
     const cloud = await open();
     expect(await cloud.validate(order(changes))).toMatchObject([{ code, hint: expect.stringMatching(/./) }]);
     expect(google.project.operations.size).toBe(0);
   });
 
-  it('is refused without the network, which may be named as gcloud takes it', async () => {
+  it('is rejected if the network does not exist, and accepts short network names as gcloud does', async () => {
     google.environment.QUILT_GCE_NETWORK = 'other';
     expect(await (await open()).validate(order())).toMatchObject([
       { code: 'QUILT_GCE_NOT_FOUND', hint: expect.stringContaining('QUILT_GCE_NETWORK') },
@@ -462,23 +462,23 @@ describe('an order', () => {
     expect(await (await open()).validate(order())).toEqual([]);
   });
 
-  it('may name an image of the own project', async () => {
+  it("may specify an image from the user's project", async () => {
     expect(await (await open()).validate(order({ image: 'projects/lab-123456/global/images/own' }))).toEqual([]);
   });
 
-  it('is told in words before it is asked for', async () => {
+  it('is described in a plan before it is sent', async () => {
     const { notes } = (await open()).plan(order({ address: 'reserved', markets: ['spot'] }));
     expect(notes.join('\n')).toMatch(
-      /3 machines in project lab-123456[\s\S]*quilt-run1-us-central1[\s\S]*3 static addresses[\s\S]*reclaimed/,
+      /3 instances in project lab-123456[\s\S]*quilt-run1-us-central1[\s\S]*3 static IP addresses[\s\S]*preempted/,
     );
   });
 });
 
-it('a check shows quotas, and says which is full', async () => {
+it('a check shows the quotas and flags an exhausted one', async () => {
   google.project.quotas.INSTANCES = 0;
   const findings = await (await open()).check(region);
   expect(findings.find(({ name }) => name === 'quota CPUS')).toMatchObject({ isOk: true, detail: '0 of 200 are in use' });
-  expect(findings.find(({ name }) => name === 'quota INSTANCES')).toMatchObject({ isOk: false, remedy: expect.stringContaining('quotas') });
+  expect(findings.find(({ name }) => name === 'quota INSTANCES')).toMatchObject({ isOk: false, remedy: expect.stringContaining('Quotas') });
   const whole = { name: 'quota CPUS_ALL_REGIONS', isOk: true, detail: '0 of 400 are in use' };
   expect(findings).toContainEqual(whole);
   google.project.coresMax = 0;

@@ -1,5 +1,5 @@
-// Faults through a whole swarm on a virtual clock: who is cued when, what holds a fault or the load back, searches, the
-// operator's hand, and that nobody else breaks anything.
+// Tests faults across a whole swarm on a virtual clock: which nodes inject a fault and when, what delays a fault or the
+// load, searches, operator commands, and that no other party can inject a fault.
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -20,8 +20,8 @@ async function played(init: GoblinStoryInit): Promise<ReturnType<typeof goblinSt
   return swarm;
 }
 
-describe('a fault of the timetable', () => {
-  it('is applied on all that match at its moment, and is a band', async () => {
+describe('a scheduled fault', () => {
+  it('is injected on all matching hosts at its scheduled time, and is annotated as a band', async () => {
     const { deeds, notes, view } = await played({ zones: 'abb', faults: [faultOf('zone', { where: [{ zone: 'b' }], pick: ALL })] });
     expect(deeds.map(({ node, fromMs, toMs }) => `${node} ${fromMs} ${toMs}`).sort()).toEqual(['scout1 10000 12000', 'scout2 10000 12000']);
     expect(bandsOf(notes, new Set(['fault']))).toMatchObject([{ fromMs: 10_000, toMs: 12_000 }]);
@@ -29,7 +29,7 @@ describe('a fault of the timetable', () => {
     expect([...view.facts.done.keys()]).toContain('scout0');
   });
 
-  it('picks by the seed', async () => {
+  it('picks hosts deterministically from the seed', async () => {
     const picked: string[] = [];
     for (const seed of [1, 1, 2, 3]) {
       const swarm = goblinStory({
@@ -45,13 +45,13 @@ describe('a fault of the timetable', () => {
     expect(new Set(picked).size).toBeGreaterThan(1);
   });
 
-  it('is not applied to what is not steady', async () => {
+  it('is skipped if the target is not in its steady state', async () => {
     const { deeds, plays } = await played({ steady, faults: [faultOf('one')], isFailing: () => true });
     expect(deeds).toEqual([]);
     expect(plays()[0]?.skipped).toEqual({ cause: 'unsteady', why: expect.stringContaining('failed rate<0.01, observed 50') });
   });
 
-  it('follows another when the steady state is back', async () => {
+  it('follows another fault once the steady state is restored', async () => {
     const faults = [faultOf('one'), faultOf('two', { when: { kind: 'after-fault', fault: 'one', waitMs: 8000 } })];
     const { deeds } = await played({ steady, faults, isFailing: (atMs) => atMs >= 10_000 && atMs < 15_000 });
     expect(Math.abs((deeds[1]?.fromMs ?? 0) - 23_000)).toBeLessThanOrEqual(1000);
@@ -65,36 +65,36 @@ describe('a fault of the timetable', () => {
     expect((await played({ faults })).plays()).toMatchObject([{ dueSwarmMs: null }]);
   });
 
-  it('has not recovered when the run ends before it did', async () => {
+  it('counts as not recovered if the run ends before recovery', async () => {
     const { plays } = await played({ steady, faults: [faultOf('one', { recoverMsMax: 60_000 })], isFailing: (atMs) => atMs > 10_000 });
     expect(plays()[0]?.settled).toMatchObject({ isSteady: false });
   });
 
-  it('proves nothing when the load ends with it', async () => {
+  it('is inconclusive if the load ends at the same time', async () => {
     const { plays } = await played({ steady, faults: [faultOf('one', { forMs: 19_000 })] });
-    expect(plays()[0]?.settled).toMatchObject({ isSteady: false, why: expect.stringContaining('hold it longer') });
+    expect(plays()[0]?.settled).toMatchObject({ isSteady: false, why: expect.stringContaining('make the run longer') });
   });
 
-  it.each([1, 2])('knows whether the swarm survives the loss of %i of three voters', async (count) => {
+  it.each([1, 2])('predicts whether the swarm survives the loss of %i of three voters', async (count) => {
     const swarm = goblinStory({ zones: '', faults: [faultOf('lose', { actor: 'load', pick: { count } })] });
     await swarm.until(9000);
     expect(isSurvived(swarm.view, swarm.plays()[0]?.id ?? '')).toBe(count === 1);
   });
 
-  it('is healed at the end of the load, and the verdict waits for that', async () => {
+  it('is healed when the load ends, and the verdict waits for the heal', async () => {
     const swarm = goblinStory({ faults: [faultOf('long', { forMs: 90_000 })], healMs: 5000 });
     await swarm.stepWhile(() => swarm.view.chain.phase !== 'sealed');
     expect(swarm.deeds[0]?.toMs).toBeLessThan(31_000);
     expect(swarm.plays()[0]?.hosts).toMatchObject([{ state: 'healed' }]);
   });
 
-  it('is the last one when it cannot be healed', async () => {
+  it('prevents later faults if it cannot be healed', async () => {
     const faults = [faultOf('one'), faultOf('two', { when: { kind: 'at', atMs: 20_000 } })];
     const { plays } = await played({ faults, healing: { is: 'stuck', why: 'no', commands: ['kill -CONT 7'] } });
     expect(plays()).toMatchObject([{ hosts: [{ state: 'stuck', commands: ['kill -CONT 7'] }] }, { dueSwarmMs: null }]);
   });
 
-  it('is unconfirmed when its host dies, and the run goes on', async () => {
+  it('is unconfirmed when its host dies, and the run continues', async () => {
     const swarm = goblinStory({ zones: 'a', faults: [faultOf('one'), faultOf('two', { when: { kind: 'at', atMs: 25_000 } })] });
     await swarm.until(11_000);
     swarm.story.kill('scout0');
@@ -103,7 +103,7 @@ describe('a fault of the timetable', () => {
     expect(swarm.view.chain.endReason).toBe('completed');
   });
 
-  it('that loses a node has it removed after seven seconds, before its lease has ended', async () => {
+  it('that kills a node has it removed after seven seconds, before its lease expires', async () => {
     const swarm = goblinStory({ zones: '', faults: [faultOf('lost', { type: 'lose-node', actor: 'load' })] });
     await swarm.until(10_100);
     const lost = swarm.deeds[0]!.node;
@@ -114,7 +114,7 @@ describe('a fault of the timetable', () => {
     expect(swarm.story.nodes.get('seed')?.chain.down).toEqual(new Set([lost]));
   });
 
-  it.each([1, 2, 3, 4, 5, 6, 7, 8])('is played once whenever the coordinator dies (seed %i)', async (seed) => {
+  it.each([1, 2, 3, 4, 5, 6, 7, 8])('is injected exactly once regardless of when the coordinator dies (seed %i)', async (seed) => {
     const faults = [faultOf('one'), faultOf('two', { when: { kind: 'after-fault', fault: 'one', waitMs: 0 } })];
     const swarm = goblinStory({ seed, steady, faults, durationMs: 40_000 });
     await swarm.until(5000 + createRng(seed).below(15_000));
@@ -125,7 +125,7 @@ describe('a fault of the timetable', () => {
 });
 
 describe('a search', () => {
-  it('doubles the length until the target does not come back', async () => {
+  it('doubles the duration until the target does not recover', async () => {
     const faults = [faultOf('longer', { search: { grow: 'for', forMsMax: 60_000 } })];
     const isFailing = (_atMs: number, deeds: readonly Deed[]): boolean => deeds.some((deed) => lengthOf(deed) > 5000);
     const { deeds, plays } = await played({ steady, faults, isFailing, durationMs: 90_000 });
@@ -133,7 +133,7 @@ describe('a search', () => {
     expect(plays().map(({ settled }) => settled?.isSteady)).toEqual([true, true, false]);
   });
 
-  it('adds hosts up to its bound', async () => {
+  it('adds hosts up to its limit', async () => {
     const faults = [faultOf('more', { search: { grow: 'hosts', pickMax: ALL } })];
     const { plays } = await played({ zones: 'aaa', steady, faults, durationMs: 60_000 });
     expect(plays().map(({ hosts }) => hosts.length)).toEqual([1, 2, 3]);
@@ -159,7 +159,7 @@ describe('the load', () => {
   });
 
   it.each([
-    [{ scoutsExpected: 3 }, 'the nodes were not ready within 20 s: waiting for scouts: 2 of 3 are there'],
+    [{ scoutsExpected: 3 }, 'the nodes were not ready within 20 s: waiting for scouts: 2 of 3 have joined'],
     [{ refusing: ['scout1'] }, 'one is refused by scout1: its file does not allow pause'],
   ])('does not start with %j', async (init, message) => {
     const { story, view } = await played({ ...init, faults: [faultOf('one', { pick: ALL })] });
@@ -167,7 +167,7 @@ describe('the load', () => {
     expect(story.lines.join('\n')).toContain(message);
   });
 
-  it.each(['scout0', 'scout1'])('starts when %s refuses what another allows', async (node) => {
+  it.each(['scout0', 'scout1'])('starts when %s rejects a fault that another scout allows', async (node) => {
     const { deeds } = await played({ refusing: [node], faults: [faultOf('one')] });
     expect(deeds.map((deed) => deed.node !== node)).toEqual([true]);
   });
@@ -176,7 +176,7 @@ describe('the load', () => {
 describe('authority', () => {
   const far = faultOf('far', { where: [{ zone: 'a' }], when: { kind: 'at', atMs: 99_000 } });
 
-  it('is the operator’s, once for each order', async () => {
+  it('lets the operator inject a fault, once per command', async () => {
     const swarm = goblinStory({ faults: [far] });
     for (const atMs of [1000, 10_000]) {
       await swarm.until(atMs);
@@ -186,7 +186,7 @@ describe('authority', () => {
     expect(swarm.deeds).toMatchObject([{ name: 'far', node: 'scout0' }]);
   });
 
-  it('is not a member’s, and a coordinator’s only for whom the operator meant', async () => {
+  it('ignores members, and limits the coordinator to the hosts that the operator selected', async () => {
     const swarm = goblinStory({ faults: [far] });
     await swarm.until(1000);
     const cue = { say: 'cue', term: 1, id: swarm.plays()[0]?.id, atSwarmMs: swarm.story.nowMs() + 2000, seed: 0, skipped: null };
@@ -195,10 +195,10 @@ describe('authority', () => {
     swarm.story.give('seed', { type: 'word', word: { ...cue, nodes: ['scout1'] } });
     await swarm.until();
     expect(swarm.deeds).toEqual([]);
-    expect(swarm.plays()).toMatchObject([{ hosts: [{ node: 'scout1', why: 'the operator did not mean this node' }] }]);
+    expect(swarm.plays()).toMatchObject([{ hosts: [{ node: 'scout1', why: "this node does not match the fault's host selection" }] }]);
   });
 
-  it('needs nothing that wire version 1 lacks', () => {
+  it('needs only wire version 1', () => {
     expect(bodyShapes.fault(asWord('run', permitOf(far)))).toBe(true);
   });
 });

@@ -1,5 +1,5 @@
-// The ends that a node reaches alone (P5): nobody tells it anything any more, and it leaves all the same, with the
-// right exit, within the stated bound.
+// Tests the exits that a node takes on its own (P5): without any further messages, it still exits with the right status
+// within the stated time limit.
 
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
@@ -18,7 +18,10 @@ interface World {
   readonly roster: Entry;
 }
 
-/** b in a swarm of five that has sealed a roster; a coordinates, and heartbeats as long as the test says. */
+/**
+ * Returns node b in a swarm of five with a sealed roster. Node a is the coordinator, and the test controls how long it
+ * sends heartbeats.
+ */
 function member(over: Partial<Manifest> = {}): World {
   const scribe = createScribe();
   const one = createOne('b');
@@ -32,7 +35,7 @@ function member(over: Partial<Manifest> = {}): World {
   return { scribe, one, roster };
 }
 
-/** Runs until the node leaves; heartbeats of its coordinator arrive until `heartbeatsUntilMs`. */
+/** Runs until the node exits. The coordinator's heartbeats arrive until `heartbeatsUntilMs`. */
 function exitOf(one: OneNode, heartbeatsUntilMs: number, untilMs = 400_000): { atMs: number; exit: string; message: string } {
   for (let ms = STEP_MS; ms <= untilMs; ms += STEP_MS) {
     one.at(ms);
@@ -41,7 +44,7 @@ function exitOf(one: OneNode, heartbeatsUntilMs: number, untilMs = 400_000): { a
     const exit = heard ?? one.tick(ms).exit;
     if (exit !== null) return { atMs: ms, ...exit };
   }
-  throw new Error('the node never left');
+  throw new Error('the node never exited');
 }
 
 const phase = ({ scribe, one, roster }: World, over: Parameters<Scribe['phase']>[3]): Entry => {
@@ -50,8 +53,8 @@ const phase = ({ scribe, one, roster }: World, over: Parameters<Scribe['phase']>
   return entry;
 };
 
-describe('a node leaves by itself', () => {
-  it('when it has heard no coordinator for the grace period', () => {
+describe('a node exits on its own', () => {
+  it('when it has received no coordinator heartbeat for the grace period', () => {
     const world = member();
     phase(world, { phase: 'running' });
     const { atMs, exit } = exitOf(world.one, 20_000);
@@ -60,13 +63,13 @@ describe('a node leaves by itself', () => {
     expect(atMs).toBeLessThanOrEqual(20_000 + leaseMs + graceMs + STEP_MS);
   });
 
-  it('with the reason of the end when the coordinator is lost in the middle of it', () => {
+  it('with the end reason when the coordinator is lost while draining', () => {
     const world = member();
     phase(world, { phase: 'draining', reason: 'wall-limit' });
     expect(exitOf(world.one, 2000).exit).toBe('budgetReached');
     const completed = member();
     phase(completed, { phase: 'draining', reason: 'completed' });
-    expect(exitOf(completed.one, 2000).exit, 'nobody judged it').toBe('quorumLost');
+    expect(exitOf(completed.one, 2000).exit, 'the run has no verdict').toBe('quorumLost');
   });
 
   it('when the swarm never formed', () => {
@@ -76,7 +79,7 @@ describe('a node leaves by itself', () => {
     expect(atMs).toBe(Math.ceil((formMsMax + graceMs + 1) / STEP_MS) * STEP_MS);
   });
 
-  it('when the limit of the run has passed, although its coordinator goes on and on', () => {
+  it('when the time limit of the run has passed, although the coordinator keeps running', () => {
     const world = member({ wallMsMax: 30_000 });
     phase(world, { phase: 'running' });
     const { atMs, exit } = exitOf(world.one, 400_000);
@@ -84,7 +87,7 @@ describe('a node leaves by itself', () => {
     expect(atMs).toBeLessThanOrEqual(30_000 + drainMsMax + STEP_MS);
   });
 
-  it('by a limit that a restart does not begin anew: it had recorded 20 s', () => {
+  it('at a limit that a restart does not reset: it had recorded 20 s', () => {
     const { scribe } = member({ wallMsMax: 30_000 });
     const one = createOne('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 20 });
     one.give({ type: 'plan-loaded', plan: STORY_PLAN });
@@ -93,7 +96,7 @@ describe('a node leaves by itself', () => {
     expect(atMs).toBeLessThanOrEqual(10_000 + drainMsMax + STEP_MS);
   });
 
-  it('by a limit that a restart does not reset: it has no spool, and most nodes in its batch log had recorded 20 s', () => {
+  it('at a limit that a restart does not reset: it has no spool, and most nodes in its batch log had recorded 20 s', () => {
     const { scribe } = member({ wallMsMax: 30_000 });
     const one = createOne('b', { incarnation: 2 }, { entries: scribe.entries, windowLast: 0 });
     one.give({ type: 'plan-loaded', plan: STORY_PLAN });
@@ -105,7 +108,7 @@ describe('a node leaves by itself', () => {
     expect(atMs).toBeLessThanOrEqual(10_000 + drainMsMax + STEP_MS);
   });
 
-  it('when a drain is never sealed, although its coordinator goes on and on', () => {
+  it('when a drain is never sealed, although the coordinator keeps running', () => {
     const world = member({ wallMsMax: 300_000 });
     phase(world, { phase: 'draining', reason: 'stopped' });
     const { atMs, exit } = exitOf(world.one, 400_000);
@@ -113,7 +116,7 @@ describe('a node leaves by itself', () => {
     expect(atMs).toBeLessThanOrEqual(drainMsMax + 2 * STEP_MS);
   });
 
-  it('when the run is sealed, with the exit of the seal, after its word is out', () => {
+  it("when the run is sealed, with the seal's exit status, after sending its bye entry", () => {
     const world = member();
     const draining = phase(world, { phase: 'draining', reason: 'completed' });
     const sealed = world.scribe.phase('a', 1, draining, { phase: 'sealed', exit: 'thresholdFailed', message: 'p95' });
@@ -125,16 +128,16 @@ describe('a node leaves by itself', () => {
 
   it.each<[string, Parameters<OneNode['give']>[0], string]>([
     ['a second signal', { type: 'signal', mode: 'now' }, 'stoppedByOperator'],
-    ['the death of who started it', { type: 'signal', mode: 'orphaned' }, 'quorumLost'],
-    ['a disk that fails', { type: 'storage-failed', message: 'no space' }, 'internalFault'],
-  ])('at once on %s', (_, event, exit) => {
+    ['the death of its parent process', { type: 'signal', mode: 'orphaned' }, 'quorumLost'],
+    ['a disk failure', { type: 'storage-failed', message: 'no space' }, 'internalFault'],
+  ])('immediately on %s', (_, event, exit) => {
     const { one } = member();
     one.at(100);
     expect(one.give(event).exit).toMatchObject({ exit });
     expect(one.tick(200).exit, 'once').toBeNull();
   });
 
-  it('in any case after a signal to leave, also when nobody takes its last windows', () => {
+  it('after a signal to leave, even if no node accepts its last windows', () => {
     const world = member();
     phase(world, { phase: 'running' });
     world.one.at(10);
@@ -146,7 +149,7 @@ describe('a node leaves by itself', () => {
 });
 
 describe('the coordinator', () => {
-  it('leaves last, after everybody who still answers, and within half a grace period', () => {
+  it('exits after all nodes that still respond, and within half a grace period', () => {
     const story = createStory(3);
     story.until(100);
     story.give('seed', { type: 'order', order: signedForTests({ order: 'manifest', manifest: manifestOf() }) });

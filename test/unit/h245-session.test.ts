@@ -1,5 +1,5 @@
-// The H.245 session: two of ours against each other in seeded orders, and one against scripted peers that are odd, mute
-// or greedy.
+// Tests the H.245 session: two of our sessions against each other with seeded message orders, and one against scripted
+// peers that are unusual, silent or excessive.
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -18,14 +18,14 @@ function connect(one: Side, other: Side, isFast = false): [Side, Side] {
   return [one.begin(), other.begin()];
 }
 
-/** These first, then others. */
+/** Returns the given values first, then seeded random ones. */
 function draws(seed: number, ...first: number[]): () => number {
   const rng = createRng(seed);
   return () => first.shift() ?? rng.float();
 }
 
 describe('two sessions', () => {
-  it('agree on every channel, whatever they do in whatever order', () => {
+  it('agree on every channel for any actions in any order', () => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const rng = createRng(seed);
       const sides = connect(
@@ -69,7 +69,7 @@ describe('two sessions', () => {
     ['G722', 9],
     ['G7221', 102],
     ['opus', 111],
-  ])('open %s, slowly and fast', (name, payloadType) => {
+  ])('open %s with slow start and fast connect', (name, payloadType) => {
     for (const isFast of [false, true]) {
       const host = '2001:db8::2';
       const [one, other] = connect(new Side({ audio: [name], ...room }), new Side({ audio: ['PCMU', name], host, role: 'mcu' }), isFast);
@@ -92,16 +92,16 @@ describe('two sessions', () => {
   });
 
   it.each<[string, SideInit, SideInit, string[]]>([
-    ['draw again after a tie', { random: draws(1, 0.25) }, { random: draws(2, 0.75) }, []],
-    ['give up on ties without end', { random: () => 0.5 }, { random: () => 0.5 }, ['msd-tie']],
-    ['end without a codec in common', { audio: ['opus'] }, { role: 'mcu' }, ['no-common-codec']],
+    ['retry after a master/slave tie', { random: draws(1, 0.25) }, { random: draws(2, 0.75) }, []],
+    ['give up after repeated ties', { random: () => 0.5 }, { random: () => 0.5 }, ['msd-tie']],
+    ['end without a common codec', { audio: ['opus'] }, { role: 'mcu' }, ['no-common-codec']],
   ])('%s', (_, oneInit, otherInit, ends) => {
     const [one, other] = connect(new Side(oneInit), new Side(otherInit));
     deliver(one, other);
     expect([one.ends, other.ends, one.flows('send').length]).toEqual([ends, ends, 1 - ends.length]);
   });
 
-  it('break a tie for the token, and hand it over when asked', () => {
+  it('break a tie for the token, and release it on request', () => {
     const [one, other] = connect(
       new Side({ ...room, random: draws(1, 0.1, 0.5, 0.9) }),
       new Side({ ...room, random: draws(2, 0.2, 0.5, 0.1) }),
@@ -119,7 +119,7 @@ describe('two sessions', () => {
     expect([one.flows('receive')[2], other.flows('receive')[2]]).toEqual(['content H264 97', undefined]);
   });
 
-  it('carry keys in both forms, and the end', () => {
+  it('carry DTMF input in both forms, and the end of the session', () => {
     const [one, other] = [new Side(), new Side({ role: 'mcu' })];
     one.control.sendInput('1');
     deliver(...connect(one, other));
@@ -206,7 +206,7 @@ describe('a scripted peer', () => {
     expect(answers.length).toBeLessThanOrEqual(64);
   });
 
-  it('may ring for long, and ignore what came in the Setup', () => {
+  it('may ring for a long time, and ignore the H.245 messages in the Setup', () => {
     const side = new Side();
     side.control.start();
     side.wait(10 * TIMEOUT_MS);
@@ -215,7 +215,7 @@ describe('a scripted peer', () => {
     expect(namesOf(side.hear(setOf(g711), setAck(2), slave))).toContain('openLogicalChannel');
   });
 
-  it('gets no more than it offered, and as master chooses codec and payload type', () => {
+  it('receives no more than it offered, and as master chooses the codec and payload type', () => {
     const video = lastOpened(new Side(room).begin().hear(setOf(bridge), setAck(), slave));
     expect(video?.dataType.videoData).toEqual(h264(64, 43));
     expect(inCall().control.channels()).toMatchObject([
@@ -224,7 +224,7 @@ describe('a scripted peer', () => {
     ]);
   });
 
-  it('gets its own codec after a conflict, and a session where it names none', () => {
+  it('receives its own codec after a conflict, and a session ID if it specifies none', () => {
     const side = new Side({ audio: ['PCMA', 'PCMU', 'G722'] }).begin();
     side.hear(setOf([...g711, { receiveAudioCapability: { g722_64k: 20 } }]), setAck(), slave);
     const said = side.hear(open(1, { g722_64k: 20 }, 0), reject(101));
@@ -233,7 +233,7 @@ describe('a scripted peer', () => {
     expect([side.flows('send'), side.refusals('OLC')]).toEqual([['audio G722 9'], [null]]);
   });
 
-  it('gets no keys under the payload type of the voice, nor in a channel that it has stopped', () => {
+  it('receives no DTMF on the audio payload type, nor on a channel that it has stopped', () => {
     const [stopped, other] = connect(new Side(), new Side({ role: 'mcu' }));
     deliver(stopped, other);
     stopped.hear({ command: { flowControlCommand: { scope: { wholeMultiplex: null }, restriction: { maximumBitRate: 0 } } } });
@@ -244,7 +244,7 @@ describe('a scripted peer', () => {
     expect(side.control.channels()[0]).toMatchObject({ payloadType: 111, dtmfPayloadType: null });
   });
 
-  it('is offered packets of a length that H.245 can say, whatever stands beside a capture', () => {
+  it("is offered packet sizes that H.245 can encode, regardless of a capture's packet time", () => {
     const place = { host: '192.0.2.1', port: 5000 };
     const sizes = [0, 1000].flatMap((ptimeMs) =>
       formatsOf('audio', { codecs: ['PCMA'], bitsPerSecond: 1, ptimeMs, rtp: place, rtcp: place }),
@@ -252,7 +252,7 @@ describe('a scripted peer', () => {
     expect(sizes).toMatchObject([{ size: 1 }, { size: 256 }]);
   });
 
-  it('pauses us, and has us begin again', () => {
+  it('pauses us, and then restarts the negotiation', () => {
     const side = inCall();
     expect(namesOf(side.hear(setOf([])))).toEqual(['terminalCapabilitySetAck', 'closeLogicalChannel', 'closeLogicalChannel']);
     expect(side.control.dueMs()).toBe(Infinity);
@@ -261,7 +261,7 @@ describe('a scripted peer', () => {
     expect(namesOf(side.hear(setAck(2), slave))).toEqual(['masterSlaveDeterminationAck', 'openLogicalChannel', 'openLogicalChannel']);
   });
 
-  it('ends the call when it takes none of our channels after a pause', () => {
+  it('ends the call if it accepts none of our channels after a pause', () => {
     const side = inCall();
     side.hear(setOf([]));
     expect(side.control.isPaused()).toBe(true);
@@ -270,7 +270,7 @@ describe('a scripted peer', () => {
     expect([side.control.isPaused(), side.ends]).toEqual([false, ['olc-timeout']]);
   });
 
-  it('withdraws one capability, but cannot add them without end', () => {
+  it('withdraws a capability, but cannot add an unlimited number', () => {
     const side = inCall();
     side.hear(setOf([undefined]));
     side.hear(ack(102));
@@ -279,7 +279,7 @@ describe('a scripted peer', () => {
     expect(namesOf(answers).slice(2)).toEqual(['terminalCapabilitySetAck', 'terminalCapabilitySetReject']);
   });
 
-  it('as MCU labels us, grants the token and names the session of content', () => {
+  it('as an MCU assigns our terminal label, grants the token and assigns the content session', () => {
     const side = inCall();
     const messageContent = [parameter(126, { logical: null })];
     const granted = {
@@ -298,7 +298,7 @@ describe('a scripted peer', () => {
     expect(sessionAsked()).toBe(5);
   });
 
-  it('keeps the call when it ignores token, hold and round trip', () => {
+  it('keeps the call when it ignores token, hold and round-trip requests', () => {
     const side = inCall();
     side.control.setContent(true);
     side.control.setHeld(true);
@@ -309,7 +309,7 @@ describe('a scripted peer', () => {
     );
   });
 
-  it('asks for a picture, and stops and frees the video', () => {
+  it('requests a keyframe, and stops and resumes the video', () => {
     const side = inCall();
     const limitAfter = (restriction: NonNullable<CommandMessage['flowControlCommand']>['restriction']) => {
       side.hear({ command: { flowControlCommand: { scope: { logicalChannelNumber: 1101 }, restriction } } });
@@ -333,11 +333,11 @@ describe('a scripted peer', () => {
     ['logicalChannelRateReject', { logicalChannelRateRequest: { sequenceNumber: 1, logicalChannelNumber: 1, maximumBitRate: 1 } }],
     ['conferenceResponse', { conferenceRequest: { enterH243TerminalID: null } }],
     ['functionNotSupported', { unknownExtension: { index: 20, bytes: Uint8Array.of(1) } }],
-  ])('is answered with %s', (answers, request) => {
+  ])('receives the response %s', (answers, request) => {
     expect(namesOf(inCall().hear({ request })).join(' ')).toBe(answers);
   });
 
-  it('gets back what cannot be read, but no indication, and not for ever', () => {
+  it('receives an error for undecodable messages other than indications, up to a limit', () => {
     const side = inCall();
     expect(side.hear(Uint8Array.of(0x6d))).toEqual([]);
     expect(side.hear(Uint8Array.of(0x03))[0]?.indication?.functionNotSupported?.cause).toEqual({ syntaxError: null });

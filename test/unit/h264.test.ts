@@ -1,5 +1,5 @@
-// H.264 packets (RFC 6184), read back by a depacketiser of this test's own: every NAL unit comes out as it went in, and
-// no packet is too long.
+// Tests H.264 packetization (RFC 6184) with an independent depacketizer: every NAL unit survives the round trip, and no
+// packet exceeds the size limit.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -7,7 +7,7 @@ import { h264Frame, h264Payloads } from '../../node/wire/h264.ts';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
-/** RFC 6184, 5.6 to 5.8, refusing whatever mode 1 does not allow. */
+/** RFC 6184, sections 5.6 to 5.8. Rejects anything that packetization mode 1 does not allow. */
 function depacketize(payloads: readonly Uint8Array[]): Uint8Array[] {
   const nals: Uint8Array[] = [];
   let open: number[] | null = null;
@@ -50,7 +50,7 @@ describe('frames', () => {
     expect(hex((slice as Uint8Array).subarray(0, 3))).toBe('419ba3');
   });
 
-  it.each([18, 100, 5000])('are %i bytes long and imitate no start code', (bytes) => {
+  it.each([18, 100, 5000])('are %i bytes long and do not emulate a start code', (bytes) => {
     for (const isKeyframe of [true, false]) {
       const nals = h264Frame({ isKeyframe, frameNumber: 7, bytes });
       expect(nals.reduce((sum, nal) => sum + nal.length, 0)).toBe(bytes);
@@ -60,18 +60,18 @@ describe('frames', () => {
 });
 
 describe('packets', () => {
-  it('put parameter sets together and cut what is too long', () => {
+  it('aggregate parameter sets and fragment large units', () => {
     const payloads = h264Payloads(h264Frame({ isKeyframe: true, frameNumber: 0, bytes: 500 }), 200);
     expect(payloads.map((payload) => hex(payload.subarray(0, 2)))).toEqual(['7800', '7c85', '7c05', '7c45']);
     expect(hex(payloads[0] as Uint8Array)).toBe('7800096742e01fda0280f640000468ce3880');
   });
 
-  it('leave a small unit alone', () => {
+  it('leave a small unit unchanged', () => {
     const [nal] = h264Frame({ isKeyframe: false, frameNumber: 1, bytes: 64 });
     expect(h264Payloads([nal as Uint8Array], 64)).toEqual([nal]);
   });
 
-  it('give back every unit, of any kind and size', () => {
+  it('round-trip NAL units of any type and size', () => {
     const nal = fc
       .tuple(fc.integer({ min: 1, max: 23 }), fc.integer({ min: 0, max: 3 }), fc.uint8Array({ maxLength: 3000 }))
       .map(([type, nri, rest]) => Uint8Array.of((nri << 5) | type, ...rest));

@@ -1,4 +1,5 @@
-// What an H.323 call's events become for its participant (node/endpoints/h323/line.ts), with a made-up call and media.
+// Tests how the events of an H.323 call are translated for its participant (node/endpoints/h323/line.ts), with a mock
+// call and mock media.
 
 import { expect, it, vi } from 'vitest';
 import type { CallStreams } from '../../node/calls/streams.ts';
@@ -39,14 +40,14 @@ function connected() {
   return { tell, have, media, unexpected };
 }
 
-it('sound begins before the answer about video', () => {
+it('audio starts before the response about video', () => {
   const { have, media } = connected();
   expect(media.start).not.toHaveBeenCalled();
   have(SOUND);
   expect(media.start).toHaveBeenCalledOnce();
 });
 
-it.each([true, false])('sound is missed when its channels close, unless the peer holds us (%s)', (isPaused) => {
+it.each([true, false])('audio is still expected when its channels close, unless the peer put us on hold (%s)', (isPaused) => {
   const { have, media } = connected();
   have(SOUND);
   have([], isPaused);
@@ -57,7 +58,7 @@ it.each([
   [[], [channel('video', 'send', 384_000), channel('video', 'receive')]],
   [['rate-above-limit'], [channel('video', 'send', 64_000), channel('video', 'receive')]],
   [['video-not-returned'], [channel('video', 'send')]],
-])('what the video of a call went without is counted once: %j', (kinds, video) => {
+])('video shortfalls are counted once per call: %j', (kinds, video) => {
   const { tell, have, unexpected } = connected();
   have(video);
   have([...SOUND, ...video]);

@@ -1,6 +1,6 @@
-// Our stack as caller and as callee of a peer that none of our code has encoded: the messages of
-// test/golden/h323-peer.txt, in the orders in which H323Plus and GnuGk send them. In a script a bare word is played, and
-// `?word` waits until we have sent such a message.
+// Tests our stack as caller and callee against independently encoded messages: those of test/golden/h323-peer.txt, in
+// the orders in which H323Plus and GnuGk send them. In a script, a bare word sends that message, and `?word` waits
+// until our stack has sent such a message.
 
 import { expect, onTestFinished, test } from 'vitest';
 import { fromTransport, hexOf } from '../../node/h323/addresses.ts';
@@ -42,7 +42,7 @@ class Player {
   readonly network = createLabNetwork();
   readonly #pipes: { q931?: Pipe; h245?: Pipe } = {};
   readonly #heard = new Set<string>();
-  /** What stands for the placeholders of the file. */
+  /** Values for the placeholders in the file. */
   readonly #ours = new Map<string, string>();
   #rasPort = 0;
 
@@ -118,7 +118,7 @@ class Player {
     for (const name of Object.keys(choice)) this.#heard.add(name);
   }
 
-  /** These numbers begin at 1, which PER writes as 0. */
+  /** These numbers start at 1, which PER encodes as 0. */
   #answerTo(number: number | undefined): void {
     if (number !== undefined) this.#ours.set('abcd', hex16(number - 1));
   }
@@ -127,7 +127,7 @@ class Player {
 async function meet(init: Partial<TerminalInit>) {
   const player = new Player();
   const counted: string[] = [];
-  // With this number against the peer's we are the master.
+  // This number makes us the master against the peer's number.
   const random = (): number => 0.25;
   const { terminal, close } = await openTerminal(init, {
     tcp: player.tcp.at(HOST),
@@ -156,7 +156,7 @@ const ROUND_TRIP = 'facility-round-trip ?roundTripDelayResponse';
 
 test.each([
   ['slow start', SLOW, `proceeding connect ${SEPARATE}`, 'end-session release'],
-  ['all that we offer refused', FAST, `proceeding connect ${SEPARATE}`, 'release'],
+  ['all our offers rejected', FAST, `proceeding connect ${SEPARATE}`, 'release'],
   ['tunnelled', TUNNELLED, `proceeding-tunnelled connect-tunnelled ${IN_TUNNEL}`, 'release-tunnelled'],
   [
     'fast connect',
@@ -164,14 +164,14 @@ test.each([
     `proceeding-tunnelled connect-fast ?terminalCapabilitySetAck ?masterSlaveDeterminationAck ${ROUND_TRIP}`,
     'release-tunnelled',
   ],
-])('we call: %s', async (_name, procedures, script, goodbye) => {
+])('outgoing call: %s', async (_name, procedures, script, goodbye) => {
   const { player, terminal, expectCall } = await meet({ procedures });
   const watched = dial(terminal, 'room', { host: PEER, port: 1720 }, MEDIA);
   await player.play(`?setup ${script}`);
   await expectCall(watched, goodbye);
 });
 
-test('we call: through its gatekeeper', async () => {
+test("outgoing call: through the peer's gatekeeper", async () => {
   const { player, terminal, expectCall } = await meet({ procedures: SLOW });
   const registration = register(terminal, { host: PEER, port: 1719 });
   await player.play('?gatekeeperRequest gcf ?registrationRequest rcf');
@@ -185,7 +185,7 @@ test.each([
   ['slow start', `setup ?connect ${SEPARATE}`, 'end-session ?endSessionCommand ?releaseComplete'],
   ['tunnelled', `setup-tunnelled ?connect facility-tcs-msd ${IN_TUNNEL}`, 'release-tunnelled'],
   ['fast connect', `setup-fast ?connect ${ACKED} facility-acks ${ROUND_TRIP}`, 'release-tunnelled'],
-])('it calls: %s', async (_name, script, goodbye) => {
+])('incoming call: %s', async (_name, script, goodbye) => {
   const events: CallEvent[] = [];
   const incoming = Promise.withResolvers<IncomingCall>();
   const { player, terminal, expectCall } = await meet({

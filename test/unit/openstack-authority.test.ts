@@ -1,5 +1,5 @@
-// A provider whose certificate is of an authority of its own: the message says what to set, with it the login works, and
-// a machine can delete itself there, also when the provider's identity service has a bad moment.
+// Tests a provider whose certificate is signed by a private CA. The error says what to set, the login then works, and
+// an instance can delete itself, even if the identity service fails briefly.
 
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -18,7 +18,7 @@ import { selfSigned } from '../../tools/self-signed.ts';
 import { needs } from '../support/parts.ts';
 
 const python = needs('python3');
-it.skipIf(python.isMissing)(python.title("a provider's own authority is trusted when it is named"), async () => {
+it.skipIf(python.isMissing)(python.title("a provider's private CA is trusted when OS_CACERT specifies it"), async () => {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-authority-'));
   const before = getCACertificates('default');
   const [key, ca] = [join(folder, 'key.pem'), join(folder, 'ca.pem')];

@@ -1,4 +1,5 @@
-// Logins of OpenStack as its own tools keep them: clouds.yaml, secure.yaml beside it, and what the environment adds.
+// Tests OpenStack credentials in the formats of its own tools: clouds.yaml, the secure.yaml next to it, and environment
+// variables.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -31,7 +32,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const settingsWith = (values: Readonly<Record<string, string>>) =>
   openstackSettings((name) => ({ OS_CLIENT_CONFIG_FILE: join(folder, 'clouds.yaml'), ...values })[name]);
 
-it('takes a login and its secret from two files, whatever an openrc left behind', () => {
+it('reads a login and its secret from two files, regardless of variables left by an openrc', () => {
   const settings = settingsWith({ OS_CLOUD: 'work', OS_USERNAME: 'somebody', OS_PROJECT_DOMAIN_NAME: 'Projects' });
   expect(settings.ok && settings.value('RegionOne')).toMatchObject({
     value: {
@@ -49,13 +50,13 @@ it('takes a login and its secret from two files, whatever an openrc left behind'
   });
 });
 
-it('takes an application credential', () => {
+it('reads an application credential', () => {
   const settings = settingsWith({ OS_CLOUD: 'robot' });
   expect(settings.ok && settings.value('RegionOne')).toMatchObject({
     value: { login: { canDelegate: false, body: { auth: { identity: { application_credential: { id: '4711', secret: 's3cret' } } } } } },
   });
 });
 
-it('names the clouds that there are', () => {
+it('lists the available clouds if the name is unknown', () => {
   expect(settingsWith({ OS_CLOUD: 'wrok' })).toMatchObject({ ok: false, problems: [{ hint: 'it has work, robot' }] });
 });

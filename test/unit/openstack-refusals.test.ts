@@ -1,5 +1,5 @@
-// What answers of OpenStack's services mean for a launch: each service's wording, and the words of a machine that
-// failed.
+// Tests how errors are classified for a launch: the error format of each OpenStack service, and the fault message of a
+// failed instance.
 
 import { describe, expect, it } from 'vitest';
 import { causeOf, causeOfFault, errorIn } from '../../bootstrap/clouds/openstack/refusals.ts';
@@ -20,19 +20,19 @@ describe('an error', () => {
     [404, '<html>not here</html>', null, 'not-found'],
     [400, 'null', null, 'invalid'],
     [503, '[]', null, 'vendor'],
-  ])('of status %i and body %s is understood', (status, text, retryAfter, cause) => {
+  ])('with status %i and body %s is classified', (status, text, retryAfter, cause) => {
     expect(causeOf(errorIn(status, text, retryAfter))).toBe(cause);
   });
 
-  it('of a machine is told apart by its words', () => {
+  it('of an instance is classified by its fault message', () => {
     expect(causeOfFault('No valid host was found. There are not enough hosts available.')).toBe('capacity');
     expect(causeOfFault('Exceeded maximum number of retries. Exhausted all hosts')).toBe('capacity');
     expect(causeOfFault('Maximum number of ports exceeded')).toBe('quota');
     expect(causeOfFault('Image could not be converted')).toBe('vendor');
   });
 
-  it('of a server that the look-up does not know stops the programmer', () => {
+  it('is thrown for a flavor that was not resolved', () => {
     const facts = { flavors: new Map(), image: { id: 'i', minDiskGb: 1 }, networks: null };
-    expect(() => serverBody(stackOrder('v3'), 0, { zone: null, machineType: 'x' }, facts, null)).toThrow(/not looked up/);
+    expect(() => serverBody(stackOrder('v3'), 0, { zone: null, machineType: 'x' }, facts, null)).toThrow(/was not resolved/);
   });
 });

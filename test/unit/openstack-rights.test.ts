@@ -1,4 +1,5 @@
-// The table of access rules at OpenStack against what is really called, in one story that goes through everything.
+// Checks the table of OpenStack access rules against the calls that are really made, in one test that exercises every
+// operation.
 
 import { expect, it } from 'vitest';
 import { accessRules, renderAccessRules } from '../../bootstrap/clouds/openstack/permissions.ts';
@@ -12,7 +13,7 @@ interface Rule {
   readonly path: string;
 }
 
-/** As keystonemiddleware compares: {name} is one part of a path, `**` any number. */
+/** Matches as keystonemiddleware does: {name} is one path segment, and `**` is any number of them. */
 const allows = ({ service, method, path }: Rule, call: string): boolean => {
   const pattern = path.replace(/\{[^}]*\}|\*\*/g, (word) => (word === '**' ? '.*' : '[^/]+'));
   return new RegExp(`^${method} ${pattern}$`).test(call) && (call.split('/')[1] ?? '') === service;
@@ -21,7 +22,7 @@ const allows = ({ service, method, path }: Rule, call: string): boolean => {
 it('allows every call that a restricted credential makes, and no other', async () => {
   const lab = await openStackLab('v3');
   try {
-    // Who is logged in so makes no credentials for machines.
+    // With this kind of login, no credentials are created for instances.
     const environment = {
       OS_AUTH_URL: lab.fake.url,
       OS_APPLICATION_CREDENTIAL_ID: 'cred1',
@@ -40,8 +41,8 @@ it('allows every call that a restricted credential makes, and no other', async (
     const rules = JSON.parse(renderAccessRules()) as readonly Rule[];
     const calls = lab.fake.log.filter((call) => call !== 'POST /v3/auth/tokens');
     expect(calls.filter((call) => !rules.some((rule) => allows(rule, call)))).toEqual([]);
-    // Only for orders with zones or an image by id, for why a machine had no host, and for an address that was left
-    // without its machine.
+    // Needed only for requests with zones or an image ID, to find out why an instance had no host, and for an address
+    // left without its instance.
     const isUsed = rules.map((rule) => calls.some((call) => allows(rule, call)));
     expect(accessRules.filter((_rule, index) => !isUsed[index]).map(({ method, path }) => `${method} ${path}`)).toEqual([
       'GET /os-availability-zone',
@@ -53,7 +54,7 @@ it('allows every call that a restricted credential makes, and no other', async (
   }
 });
 
-it.each(['/v2.1', '/compute/v2.1', '/v2.1/0123456789abcdef'])('fits a provider whose servers are below %s', (path) => {
+it.each(['/v2.1', '/compute/v2.1', '/v2.1/0123456789abcdef'])('matches a provider whose compute API is under %s', (path) => {
   const rules = JSON.parse(renderAccessRules()) as readonly Rule[];
   const fits = (call: string): boolean => rules.some((rule) => allows({ ...rule, service: path.split('/')[1] ?? '' }, call));
   expect([`POST ${path}/servers`, `DELETE ${path}/servers/7`, `POST ${path}/servers/7/action`].map(fits)).toEqual([true, true, false]);

@@ -1,6 +1,6 @@
-// The OpenStack cloud story by story over the made-up OpenStack: what a machine is asked for with, logins and their
-// ends, throttling and lost answers, plan B, floating addresses that move, groups of others, orders that cannot be, and
-// what only Rackspace's two clouds do. Time is the fake's.
+// Tests the OpenStack provider against a mock: instance requests, logins and token expiry, throttling and lost
+// responses, fallbacks, reassigned floating IPs, foreign security groups, invalid launch requests, and the specifics of
+// Rackspace's two clouds. The mock controls the clock.
 
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type Cloud, type LaunchOrder, MARKS } from '../../bootstrap/cloud.ts';
@@ -35,8 +35,8 @@ const callsOf = (call: string): number => fake.log.filter((each) => each.startsW
 beforeEach(() => start('v3'));
 afterEach(() => fake.close());
 
-describe('a machine', () => {
-  it('is asked for with name, marks, image, network, group and drive', async () => {
+describe('an instance', () => {
+  it('is requested with a name, tags, image, network, security group and config drive', async () => {
     const { refusals } = await launch({ count: 1, zones: ['nova'] });
     expect(refusals).toEqual([]);
     const [group] = [...fake.project.groups.values()].filter(({ name }) => name === 'quilt-run1');
@@ -60,12 +60,12 @@ describe('a machine', () => {
     expect(posted()).not.toHaveProperty('imageRef');
   });
 
-  it('boots from a volume with room for its image, though the image does not say how much it needs', async () => {
+  it('boots from a volume large enough for its image, even if the image has no minimum disk size', async () => {
     expect((await launch({ count: 1, machineTypes: ['gp.0.2.4'], image: 'large' })).refusals).toEqual([]);
     expect(posted()).toMatchObject({ block_device_mapping_v2: [{ volume_size: 41 }] });
   });
 
-  it('that powered itself off is not alive, and is deleted at the end', async () => {
+  it('that powered itself off is not running, and is deleted at teardown', async () => {
     const { instances } = await launch({ count: 2 });
     for (const server of fake.project.servers.values()) server.isStopped = server.id === instances[0]?.id;
     expect((await list()).map(({ state }) => state).sort()).toEqual(['running', 'stopping']);
@@ -73,10 +73,10 @@ describe('a machine', () => {
     expect(fake.project.leftovers()).toEqual([]);
   });
 
-  it('whose deletion fails is told, keeps what is around it, and is tried again', async () => {
+  it('whose deletion fails is reported, keeps its network resources, and is retried', async () => {
     const { instances } = await launch({ count: 2, address: 'reserved' });
     fake.project.stuck.add(instances[0]?.id ?? '');
-    expect(await endAll()).toMatchObject({ refusals: [{ message: expect.stringContaining('it is ERROR') }] });
+    expect(await endAll()).toMatchObject({ refusals: [{ message: expect.stringContaining('its status is ERROR') }] });
     expect(fake.project.floating.size).toBe(2);
     fake.project.stuck.clear();
     expect(await endAll()).toMatchObject({ refusals: [] });
@@ -84,18 +84,18 @@ describe('a machine', () => {
   });
 
   it.each([
-    ['a word that is new', 'VERY_ODD', null, 'running'],
-    ['a failure', 'ERROR', null, 'stopping'],
-    ['being deleted', 'ACTIVE', 'deleting', 'stopping'],
-    ['deleted softly', 'SOFT_DELETED', null, 'gone'],
-  ])('in the state of %s is listed as it must be', (_title, status, task, state) => {
+    ['an unknown status', 'VERY_ODD', null, 'running'],
+    ['an error', 'ERROR', null, 'stopping'],
+    ['a pending deletion', 'ACTIVE', 'deleting', 'stopping'],
+    ['a soft deletion', 'SOFT_DELETED', null, 'gone'],
+  ])('with %s is listed in the right state', (_title, status, task, state) => {
     const server = { id: 'a', status, metadata: { [MARKS.run]: 'r', [MARKS.order]: 'o' }, 'OS-EXT-STS:task_state': task };
     expect(instanceFrom(server, 'R')).toMatchObject({ state, expiresWallMs: null });
   });
 
   it.each([
     [
-      'a floating one',
+      'a floating address',
       [
         { addr: '10.0.0.5', version: 4 },
         { addr: '10.9.0.1', version: 4, 'OS-EXT-IPS:type': 'floating' },
@@ -104,7 +104,7 @@ describe('a machine', () => {
       '10.0.0.5',
     ],
     [
-      'a public and a service one',
+      'a public and a service address',
       [
         { addr: '8.8.4.4', version: 4 },
         { addr: '10.180.0.9', version: 4 },
@@ -113,7 +113,7 @@ describe('a machine', () => {
       '10.180.0.9',
     ],
     [
-      'a private one',
+      'a private address',
       [
         { addr: '172.16.3.1', version: 4 },
         { addr: 'fd00::1', version: 6 },
@@ -121,14 +121,14 @@ describe('a machine', () => {
       null,
       '172.16.3.1',
     ],
-  ])('has %s as its address', (_title, net, publicAddress, privateAddress) => {
+  ])('reports %s', (_title, net, publicAddress, privateAddress) => {
     const server = { id: 'a', status: 'ACTIVE', metadata: { [MARKS.run]: 'r', [MARKS.order]: 'o' }, addresses: { net } };
     expect(instanceFrom(server, 'R')).toMatchObject({ publicAddress, privateAddress });
   });
 });
 
 describe('a login', () => {
-  it('is used for all calls, and made again when its token is no good any more', async () => {
+  it('is used for all calls, and repeated when its token is no longer valid', async () => {
     await launch();
     expect(fake.logins).toBe(1);
     fake.endTokens();
@@ -140,7 +140,7 @@ describe('a login', () => {
     expect(fake.log[before]).toBe('POST /v3/auth/tokens');
   });
 
-  it('may be an application credential; then machines get no credential of their own', async () => {
+  it('may be an application credential, in which case instances get no credential', async () => {
     const environment = { OS_AUTH_URL: fake.url, OS_APPLICATION_CREDENTIAL_ID: 'cred1', OS_APPLICATION_CREDENTIAL_SECRET: 'credsecret' };
     const other = await openOn(fake, environment);
     expect((await launch({ count: 1 }, other)).refusals).toEqual([]);
@@ -148,29 +148,29 @@ describe('a login', () => {
     expect(other.plan(stackOrder('v3')).notes.join()).toContain('still billed');
   });
 
-  it('is tried again when the identity service has a bad moment', async () => {
+  it('is retried when the identity service fails briefly', async () => {
     fake.faults.push({ call: '/v3/auth/tokens', times: 2, answer: new StackError(502, '<html>') });
     expect((await cloud.check('RegionOne')).filter(({ isOk }) => !isOk)).toEqual([]);
   });
 
-  it('that is refused is told as such', async () => {
+  it('that is rejected is reported as a credentials problem', async () => {
     fake.faults.push({ call: '/v3/auth/tokens', times: 1, answer: novaError(403, 'error', 'The account is locked for user') });
     expect(await cloud.check('RegionOne')).toMatchObject([{ name: 'credentials', isOk: false, detail: expect.stringContaining('locked') }]);
   });
 
   it.each([
-    ['no address', { OS_AUTH_URL: undefined }, /OS_AUTH_URL is not set/],
-    ['an address of v2.0', { OS_AUTH_URL: 'https://a.example/v2.0' }, /v2\.0/],
+    ['no URL', { OS_AUTH_URL: undefined }, /OS_AUTH_URL is not set/],
+    ['a v2.0 URL', { OS_AUTH_URL: 'https://a.example/v2.0' }, /v2\.0/],
     ['no password', { OS_PASSWORD: undefined }, /OS_PASSWORD/],
     ['no secret', { OS_APPLICATION_CREDENTIAL_ID: 'x' }, /SECRET is not set/],
-  ])('with %s is refused before any call', async (_title, changes, message) => {
+  ])('with %s is rejected before any call', async (_title, changes, message) => {
     const opened = await typeOfKind('v3').create(componentsOf(fake, { ...environmentOf(fake), ...changes }));
     expect(opened).toMatchObject({ ok: false, problems: [{ code: 'QUILT_OS_CREDENTIALS', message: expect.stringMatching(message) }] });
   });
 });
 
 describe('trouble', () => {
-  it('of throttling is waited for as long as is asked', async () => {
+  it('with throttling waits for Retry-After', async () => {
     const slow = new StackError(429, { overLimit: { code: 429, message: 'This request was rate-limited.' } }, '30');
     fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 1, answer: slow });
     const before = fake.project.nowMs;
@@ -178,19 +178,19 @@ describe('trouble', () => {
     expect(fake.project.nowMs - before).toBeGreaterThanOrEqual(30_000);
   });
 
-  it('of throttling for longer than a minute and a half is told', async () => {
+  it('with throttling for more than 90 seconds is reported', async () => {
     const slow = new StackError(413, { overLimit: { code: 413, message: 'Rate limit', retryAfter: 3600 } });
     fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 9, answer: slow });
     expect(await launch({ count: 1 })).toMatchObject({ instances: [], refusals: [{ cause: 'throttled' }] });
   });
 
-  it('of throttling without Retry-After is waited out for longer than a minute', async () => {
+  it('with throttling and no Retry-After is retried for more than a minute', async () => {
     const slow = new StackError(429, { overLimit: { code: 429, message: 'This request was rate-limited.' } });
     fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 20, answer: slow });
     expect(await launch({ count: 1 })).toMatchObject({ instances: [{ state: 'running' }], refusals: [] });
   });
 
-  it('of polls that fail does not end the wait for a server', async () => {
+  it('with failed polls does not end the wait for a server', async () => {
     const components = componentsOf(fake);
     const outage = { call: 'GET /compute/v2.1/servers', times: 15, answer: novaError(503, 'serviceUnavailable', 'unavailable') };
     const sleep: typeof components.sleep = (ms, signal) => {
@@ -202,7 +202,7 @@ describe('trouble', () => {
     expect(outage.times).toBe(0);
   });
 
-  it('of lost answers makes nothing twice', async () => {
+  it('with lost responses creates no duplicates', async () => {
     for (const path of [
       'compute/v2.1/servers',
       'network/v2.0/security-group-rules',
@@ -216,7 +216,7 @@ describe('trouble', () => {
     expect(instances.length).toBe(3);
     expect(fake.faults.map(({ times }) => times)).toEqual([0, 0, 0, 0, 0]);
     const { servers, groups, floating, credentials } = fake.project;
-    // The secret of the credential whose answer was lost is nobody's: the machine has another.
+    // The secret of a credential whose response was lost is unknown, so the instance gets a new credential.
     const held = [...servers.values()].map(({ metadata }) => metadata['quilt-end']?.split(' ')[0]);
     expect(held.sort()).toEqual([...credentials.keys()].sort());
     expect([servers.size, groups.size, floating.size, credentials.size]).toEqual([3, 2, 3, 3]);
@@ -224,7 +224,7 @@ describe('trouble', () => {
     expect(fake.project.leftovers()).toEqual([]);
   });
 
-  it('of lists that are late is waited out, and a machine that never appears is told', async () => {
+  it('with stale lists is waited out, and an instance that never appears is reported', async () => {
     fake.project.lateLooks = 3;
     expect(await launch()).toMatchObject({ instances: [{ state: 'running' }, { state: 'running' }, { state: 'running' }], refusals: [] });
     fake.project.lateLooks = 1_000;
@@ -234,7 +234,7 @@ describe('trouble', () => {
     });
   });
 
-  it('of a doubled machine is put right', async () => {
+  it('with a duplicate instance is corrected', async () => {
     fake.faults.push({ call: 'POST /compute/v2.1/servers', times: 1, answer: new StackError(504, 'gateway'), when: 'before' });
     const { instances } = await launch({ count: 1 });
     const twin = fake.project.addServer(posted());
@@ -243,7 +243,7 @@ describe('trouble', () => {
     expect([instances[0]?.id, twin.id]).toContain((await list()).find(({ state }) => state === 'running')?.id);
   });
 
-  it('of a full zone leads to the next, and of a full type to the next type', async () => {
+  it('with a full zone or type falls back to the next one', async () => {
     fake.project.room.set('nova', 1);
     fake.project.room.set('az2', 1);
     const { instances, refusals } = await launch({ zones: ['nova', 'az2'], machineTypes: ['m1.small', 'm1.tiny'], count: 2 });
@@ -251,7 +251,7 @@ describe('trouble', () => {
     expect(refusals).toMatchObject([{ cause: 'capacity', message: expect.stringContaining('No valid host') }]);
   });
 
-  it('of a quota leaves as many as fit, though those that are asked for together may all fail', async () => {
+  it('with a quota launches as many instances as fit, even if concurrent requests all fail', async () => {
     fake.project.quota.instances = 5;
     const { instances, refusals } = await launch({ count: 7 });
     expect(instances.length).toBe(5);
@@ -259,7 +259,7 @@ describe('trouble', () => {
     expect(fake.project.present().length).toBe(5);
   });
 
-  it('of no floating addresses ends the machines that have none', async () => {
+  it('with floating IPs terminates the instances that have none', async () => {
     fake.project.quota.floatingip = 2;
     const { instances, refusals } = await launch({ address: 'reserved' });
     expect(instances.length).toBe(2);
@@ -268,7 +268,7 @@ describe('trouble', () => {
     expect(fake.project.leftovers()).toEqual([]);
   });
 
-  it('of a credential that cannot be made is told, and the machines stay', async () => {
+  it('with creating a credential is reported, and the instances are kept', async () => {
     const denied = new StackError(403, { error: { code: 403, message: 'You are not authorized', title: 'Forbidden' } });
     fake.faults.push({ call: 'POST /v3/users', times: 9, answer: denied });
     const { instances, refusals } = await launch();
@@ -277,8 +277,8 @@ describe('trouble', () => {
   });
 });
 
-describe('what is around machines', () => {
-  it('moves a floating address to the machine that takes the place', async () => {
+describe('network resource handling', () => {
+  it('moves a floating IP to the replacement instance', async () => {
     await launch({ count: 1, address: 'reserved' });
     const [address] = [...fake.project.floating.values()];
     for (const { id } of fake.project.present()) fake.project.endServer(id);
@@ -291,7 +291,7 @@ describe('what is around machines', () => {
     expect(fake.project.floating.size).toBe(1);
   });
 
-  it("neither uses nor takes away somebody else's group of the same name", async () => {
+  it('neither uses nor deletes a foreign security group of the same name', async () => {
     const other = fake.project.addGroup({ name: 'quilt-run1', description: 'mine' });
     expect((await launch()).refusals).toEqual([]);
     expect(posted().security_groups).not.toEqual([{ name: other.id }]);
@@ -299,13 +299,13 @@ describe('what is around machines', () => {
     expect(fake.project.leftovers()).toEqual(['quilt-run1']);
   });
 
-  it('opens nothing without a mesh port', async () => {
+  it('opens no port without a mesh port', async () => {
     await launch({ meshPort: 0 });
     const [group] = [...fake.project.groups.values()].filter(({ name }) => name === 'quilt-run1');
     expect(group?.rules.map(({ direction }) => direction)).toEqual(['egress', 'egress']);
   });
 
-  it('asks which network when there are several', async () => {
+  it('requires a choice when there are several networks', async () => {
     const { project } = fake;
     project.networks = [...project.networks, { ...project.networks[0], id: 'other', name: 'second' }];
     expect(await cloud.validate(stackOrder('v3'))).toMatchObject([{ cause: 'invalid', hint: 'set QUILT_OS_NETWORK' }]);
@@ -314,21 +314,21 @@ describe('what is around machines', () => {
   });
 });
 
-describe('a wrong order', () => {
+describe('an invalid launch request', () => {
   it.each([
-    ['spot', { markets: ['spot'] as const }, /no spot/],
+    ['spot', { markets: ['spot'] as const }, /spot instances are not available/],
     ['an unknown zone', { zones: ['mars'] }, /no zone 'mars'/],
     ['an unknown image', { image: 'Plan 9' }, /no image 'Plan 9'/],
-    ['more cores than the quota', { count: 19, machineTypes: ['general1-4'] }, /76 cores/],
-    ['user data that grows too long', { userData: `#cloud-config\n#${'ö'.repeat(22_000)}\n` }, /does not fit/],
+    ['more cores than the quota', { count: 19, machineTypes: ['general1-4'] }, /76 more cores/],
+    ['oversized user data', { userData: `#cloud-config\n#${'ö'.repeat(22_000)}\n` }, /too large after encoding/],
     ['another region', { region: 'Nowhere' }, /no compute service in region 'Nowhere'/],
-  ])('with %s is refused', async (_title, changes, message) => {
+  ])('with %s is rejected', async (_title, changes, message) => {
     const refusals = await cloud.validate(stackOrder('v3', changes));
     expect(refusals).toMatchObject([{ message: expect.stringMatching(message) }]);
     expect(callsOf('POST /compute')).toBe(0);
   });
 
-  it('has room for the longest user data', async () => {
+  it('is not caused by user data of the maximum size', async () => {
     const userData = `#cloud-config\n#${'x'.repeat(typeOfKind('v3').userDataBytesMax - 16)}\n`;
     expect(await cloud.validate(stackOrder('v3', { userData }))).toEqual([]);
     expect((await launch({ userData, count: 1 })).refusals).toEqual([]);
@@ -340,12 +340,12 @@ describe('a wrong order', () => {
   });
 });
 
-describe('a machine that deletes itself', () => {
-  it('gets a credential for its own deletion, which outlives its timer and goes with the run', async () => {
+describe('an instance that deletes itself', () => {
+  it('gets a credential for its own deletion, which outlives its timer and is deleted with the run', async () => {
     await launch({ count: 1 });
     const [server] = fake.project.present();
     const [credential] = [...fake.project.credentials.values()];
-    // The timer counts from the boot, and machines boot minutes after they were ordered.
+    // The timer starts at boot, and instances boot minutes after they are requested.
     expect(credential?.expiresMs).toBeGreaterThanOrEqual((server?.madeMs ?? 0) + 600_000 + 3_600_000);
     expect(credential?.access_rules).toMatchObject([{ service: 'compute', method: 'DELETE', path: `/**/servers/${server?.id}` }]);
     expect(server?.metadata['quilt-end']).toMatch(new RegExp(`^${credential?.id} \\S+$`));
@@ -354,7 +354,7 @@ describe('a machine that deletes itself', () => {
     expect(fake.project.leftovers()).toEqual([]);
   });
 
-  it('has its program before the user data, within the room that is kept for it', () => {
+  it('gets its script before the user data, within the reserved space', () => {
     const userData = `#cloud-config\n${JSON.stringify({ text: "it's \\ $x" })}\n`;
     const text = withSelfEnd(
       userData,
@@ -362,7 +362,7 @@ describe('a machine that deletes itself', () => {
     );
     expect(text).toContain(`\n\n${userData}`);
     expect(text.indexOf('text/x-shellscript')).toBeLessThan(text.indexOf('text/cloud-config'));
-    // Where the kill timer looks for it.
+    // The path where the kill timer expects the script.
     expect(text).toContain('cat >/opt/quilt-swarm/end <<');
     expect(text.length - userData.length).toBeLessThan(SELF_END_BYTES_MAX);
     expect(withSelfEnd('From: something else', 'x')).toBe('From: something else');
@@ -376,7 +376,7 @@ describe('Rackspace', () => {
     await start(kind);
   };
 
-  it('attaches both networks of the classic cloud, asks for no group, and needs no floating address', async () => {
+  it('attaches both networks of the classic cloud, requests no security group, and needs no floating IP', async () => {
     await restart('classic');
     const { instances, refusals } = await launch({ count: 1, address: 'reserved' });
     expect(refusals).toEqual([]);
@@ -391,12 +391,12 @@ describe('Rackspace', () => {
     expect(await cloud.validate(stackOrder('classic', { zones: ['a'] }))).toMatchObject([{ message: expect.stringContaining('zones') }]);
   });
 
-  it('takes the regions of both clouds in any case, and knows no others', async () => {
+  it('accepts the regions of both clouds case-insensitively, and no others', async () => {
     await restart('classic');
     expect(await cloud.validate(stackOrder('classic', { region: 'ord' }))).toEqual([]);
     expect(await cloud.validate(stackOrder('classic', { region: 'DFW' }))).toMatchObject([{ hint: expect.stringContaining('ORD') }]);
     expect(await cloud.validate(stackOrder('classic', { region: 'paris' }))).toMatchObject([
-      { message: expect.stringContaining("'paris' is no region") },
+      { message: expect.stringContaining("'paris' is not a valid region") },
     ]);
   });
 

@@ -1,14 +1,14 @@
-// What people give in place of a scenario, and what they hear about it.
+// Tests the errors for files from other tools that are given in place of a scenario.
 
 import { expect, it } from 'vitest';
 import { importScenario, noScenario } from '../../scenarios/import-scenario.ts';
 
 it.each([
-  ['visit.har', '{"log": {"entries": []}}', 'is a HAR file, not a scenario', 'quilt-swarm new --from visit.har converts it'],
-  ['a.json', `{"log": {"title": "from 'k6'"}}`, 'is a HAR file, not a scenario', 'quilt-swarm new --from a.json converts it'],
-  ['visit.har', '', 'is a HAR file, not a scenario', 'quilt-swarm new --from visit.har converts it'],
-  ['a.sh', '#!/bin/sh\n\ncurl http://h/', 'is a file of curl commands, not a scenario', 'quilt-swarm new --from a.sh converts it'],
-])('%s is made into a scenario first', (name, text, message, hint) => {
+  ['visit.har', '{"log": {"entries": []}}', 'is a HAR file, not a scenario', 'convert it with quilt-swarm new --from visit.har'],
+  ['a.json', `{"log": {"title": "from 'k6'"}}`, 'is a HAR file, not a scenario', 'convert it with quilt-swarm new --from a.json'],
+  ['visit.har', '', 'is a HAR file, not a scenario', 'convert it with quilt-swarm new --from visit.har'],
+  ['a.sh', '#!/bin/sh\n\ncurl http://h/', 'is a file of curl commands, not a scenario', 'convert it with quilt-swarm new --from a.sh'],
+])('%s must be converted to a scenario first', (name, text, message, hint) => {
   expect(noScenario({ name, text })).toEqual({ code: 'QUILT_IMPORT', file: name, message, hint });
 });
 
@@ -19,7 +19,7 @@ it.each([
   ['locustfile.py', 'import time\nfrom locust import HttpUser', 'a Locust file'],
   ['load.yml', 'config:\n  target: http://h\nscenarios:\n  - flow: []', 'an Artillery script'],
   ['shop.json', '{"info": {"_postman_id": "1", "name": "curl shop"}}', 'a Postman collection'],
-])('%s is known, and told what can be done instead', (name, text, about) => {
+])('%s is recognized, and the hint suggests an alternative', (name, text, about) => {
   const hint = expect.stringContaining('quilt-swarm new --from');
   expect(noScenario({ name, text })).toMatchObject({ message: `is ${about}, not a scenario`, hint });
   expect(importScenario({ name, text })).toMatchObject({
@@ -32,6 +32,6 @@ it('a k6 script is pointed to the migration guide', () => {
   expect(noScenario({ name: 't.js', text: "import http from 'k6/http';" })?.hint).toMatch(/^scenarios\/COMING-FROM\.md/);
 });
 
-it('a scenario with mistakes is one, whatever it speaks of', () => {
+it('an invalid scenario is not mistaken for another format that it mentions', () => {
   expect(noScenario({ name: 'a.yaml', text: '# like curl http://h/\nname: a\ngruops: {}\n# from k6' })).toBeNull();
 });

@@ -1,4 +1,4 @@
-// When a target answered nobody, as the report finds it by the second.
+// Tests how the report detects outages, second by second: periods in which the target served no request.
 
 import { expect, it } from 'vitest';
 import { httpMetrics } from '../../node/endpoints/http/metrics.ts';
@@ -13,7 +13,7 @@ const SECONDS = 30;
 interface Second {
   readonly good?: number;
   readonly bad?: number;
-  /** Attempts that are repeated: whether the call fails is not known yet. */
+  /** Attempts that are being retried, so the outcome of the call is not known yet. */
   readonly repeated?: number;
   readonly isTainted?: boolean;
   readonly longestMs?: number;
@@ -51,26 +51,26 @@ function outagesIn(at: (second: number) => Second, planned?: (second: number) =>
   const active = planned === undefined ? [] : Array.from({ length: SECONDS + 1 }, (_, second) => planned(second));
   const plannedCurve = { stepMs: 1000, total: active, groups: planned === undefined ? [] : [{ name: 'g', active }] };
   const found = outagesOf(aggregate, { t0SwarmMs: T0_MS, endSwarmMs: T0_MS + SECONDS * 1000, types, plannedCurve }).get('g') ?? [];
-  // Points are seconds of the swarm's clock, and T0 is not.
+  // Points are aligned to whole seconds of the swarm's clock, but T0 is not.
   return found.map(({ fromMs, toMs, failures }) => [Math.ceil(fromMs / 1000), toMs === null ? null : Math.ceil(toMs / 1000), failures]);
 }
 
-it('is from the last success to the next, or to the end', () => {
+it('lasts from the last success to the next, or to the end of the run', () => {
   expect(outagesIn((second) => (second >= 10 && second < 15 ? { bad: 8 } : { good: 100 }))).toEqual([[10, 15, 40]]);
   expect(outagesIn((second) => (second < 12 ? { good: 100, bad: 1 } : { bad: 50 }))).toEqual([[12, null, 900]]);
   expect(outagesIn((second) => (second < 4 ? { bad: 20 } : { good: 9 }))).toEqual([[0, 4, 80]]);
 });
 
-it('goes on while failed attempts are only repeated', () => {
+it('continues while failed attempts are only retried', () => {
   const dead = (second: number): Second => (second % 2 === 0 ? { repeated: 30 } : { bad: 10, repeated: 20 });
   expect(outagesIn((second) => (second < 10 ? { good: 30 } : dead(second)))).toEqual([[10, null, 100]]);
 });
 
-it('is as long as a hang was whose requests fail only when they time out', () => {
+it('covers the whole hang if requests fail only when they time out', () => {
   expect(outagesIn((second) => (second < 10 ? { good: 30 } : second === 29 ? { bad: 9 } : {}))).toEqual([[10, null, 9]]);
 });
 
-it('is a hang after which everything is answered, unless nobody had waited for it', () => {
+it('includes a hang after which all requests succeed, if any request was waiting', () => {
   const hang = (longestMs: number) =>
     outagesIn((second) => (second < 10 || second > 15 ? { good: 99, ...(second === 16 ? { longestMs } : {}) } : {}));
   expect(hang(6500)).toEqual([[10, 16, 0]]);
@@ -81,7 +81,7 @@ it('is a hang after which everything is answered, unless nobody had waited for i
   ).toEqual([]);
 });
 
-it('is none where nothing was asked, failures are chance, nothing ever succeeded, or the generator stood still', () => {
+it('is not reported without requests, for sporadic failures, without any success, or when the generator stalled', () => {
   expect(outagesIn((second) => (second < 10 ? { good: 30 } : {}))).toEqual([]);
   expect(outagesIn((second) => (second % 7 === 0 ? { good: 1, bad: 1 } : { bad: 1 }))).toEqual([]);
   expect(outagesIn((second) => (second > 9 && second < 12 ? { bad: 99 } : { good: 9 }))).toEqual([]);
@@ -89,7 +89,7 @@ it('is none where nothing was asked, failures are chance, nothing ever succeeded
   expect(outagesIn((second) => (second < 12 ? { good: 99 } : second < 20 ? { bad: 9, isTainted: true } : { good: 9 }))).toEqual([]);
 });
 
-it('is seen by few requests, and to a part of a second', () => {
+it('is detected at low request rates, and with sub-second precision', () => {
   expect(outagesIn((second) => (second < 12 ? { good: second % 3 === 0 ? 1 : 0 } : { bad: second % 3 === 0 ? 1 : 0 }))).toEqual([
     [10, null, 6],
   ]);
@@ -98,7 +98,7 @@ it('is seen by few requests, and to a part of a second', () => {
   ]);
 });
 
-it('counts only time for which load was planned, and for more than the last few endpoints', () => {
+it('counts only time with planned load of more than the last few endpoints', () => {
   const early = (second: number): number => (second < 5 ? 9 : 0);
   expect(outagesIn((second) => (second < 4 ? { good: 9 } : second === 4 ? { bad: 9 } : {}), early)).toEqual([]);
   expect(

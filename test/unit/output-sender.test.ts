@@ -1,5 +1,5 @@
-// Sending to a receiver that is slow, full, away or rude: what is tried again and when, what is dropped, what people
-// are told, and that an end comes.
+// Tests sending to a receiver that is slow, overloaded, down or rejecting: what is retried and when, what is dropped,
+// what is reported, and that shutdown completes.
 
 import { describe, expect, it } from 'vitest';
 import { parseListenAddress } from '../../node/base/host-port.ts';
@@ -11,8 +11,8 @@ const good: Answer = { status: 200, retryAfter: null, text: '{}' };
 const body = (mark: number, size = 1): Uint8Array => new Uint8Array(size).fill(mark);
 
 /**
- * `answers`: one for each attempt, the last for all after it. An error is a connection that failed, 'hang' never ends
- * but by the signal.
+ * `answers` has one response per attempt, and the last one repeats. An error is a failed connection; 'hang' ends only
+ * when the signal aborts it.
  */
 function lab(answers: readonly (Answer | Error | 'hang')[]) {
   const clock = createHandClock();
@@ -39,7 +39,7 @@ function lab(answers: readonly (Answer | Error | 'hang')[]) {
 }
 
 describe('a sender', () => {
-  it('sends in order, and says nothing when all is well', async () => {
+  it('sends in order, and reports nothing on success', async () => {
     const { clock, sender, marks, notes } = lab([good]);
     sender.push([body(1), body(2)]);
     sender.push([body(3)]);
@@ -50,19 +50,19 @@ describe('a sender', () => {
     expect(notes).toEqual([]);
   });
 
-  it.each([429, 500, 503])('tries again after %i, waits longer each time, and tells it once', async (status) => {
+  it.each([429, 500, 503])('retries after %i with backoff, and reports it once', async (status) => {
     const bad: Answer = { status, retryAfter: null, text: '' };
     const { clock, sender, attempts, notes } = lab([bad, bad, bad, good]);
     sender.push([body(1)]);
     await clock.advance(10_000);
     expect(attempts.map(({ atMs }) => atMs)).toEqual([0, 500, 1500, 3500]);
     expect(notes).toEqual([
-      `warning: --out otlp: http://metrics.example/v1/metrics answers ${status}; it is tried again, and the run goes on without it`,
-      'info: --out otlp: http://metrics.example/v1/metrics takes them again',
+      `warning: --out otlp: http://metrics.example/v1/metrics returned ${status}; retrying while the run continues`,
+      'info: --out otlp: http://metrics.example/v1/metrics is accepting batches again',
     ]);
   });
 
-  it('waits as long as it is asked to', async () => {
+  it('honors Retry-After', async () => {
     const { clock, sender, attempts } = lab([{ status: 429, retryAfter: '7', text: '' }, good]);
     sender.push([body(1)]);
     await clock.advance(20_000);
@@ -71,22 +71,22 @@ describe('a sender', () => {
     expect([retryAfterMs('100000', 0), retryAfterMs('soon', 0), retryAfterMs(null, 0), retryAfterMs('-3', 0)]).toEqual([60_000, 0, 0, 0]);
   });
 
-  it('does not repeat what is refused, and says where credentials come from without showing any', async () => {
+  it('does not retry a rejected batch, and explains how to set credentials without showing any', async () => {
     const { clock, sender, marks, notes } = lab([{ status: 401, retryAfter: null, text: 'who\nare you' }, good]);
     sender.push([body(1), body(2)]);
     await clock.advance(60_000);
     expect(marks()).toEqual([1, 2]);
-    expect(notes[0]).toContain('refuses with 401: who are you; credentials come by environment');
+    expect(notes[0]).toContain('rejected a batch with status 401: who are you; pass credentials in environment variables');
     await sender.finish([], 4_000);
     expect(notes.at(-1)).toContain('1 of 2 batches were not delivered');
     expect(notes.join()).not.toContain('secret');
   });
 
-  it('keeps a bounded number of batches and bytes, the newest', async () => {
+  it('limits the queued batches and bytes, and keeps the newest', async () => {
     const { clock, sender, marks } = lab([new Error('refused'), ...Array<Answer>(200).fill(good)]);
     for (let mark = 1; mark <= 100; mark++) sender.push([body(mark)]);
     for (let count = 0; count < 10; count++) await clock.advance(100);
-    // The first was on its way when the others came.
+    // The first batch was in flight when the others were queued.
     expect(marks().slice(0, 3)).toEqual([1, 1, 38]);
     expect(marks().at(-1)).toBe(100);
     const large = lab([new Error('refused'), good]);
@@ -95,16 +95,16 @@ describe('a sender', () => {
     expect(large.marks()).toEqual([1, 1, 4, 5]);
   });
 
-  it('gives up an attempt that gets no answer', async () => {
+  it('aborts an attempt that gets no response', async () => {
     const { clock, sender, attempts, notes } = lab(['hang', good]);
     sender.push([body(1)]);
     await clock.advance(11_000);
     expect(attempts.map(({ atMs }) => atMs)).toEqual([0, 10_500]);
-    expect(notes[0]).toContain('gave no answer within 10 s');
+    expect(notes[0]).toContain('did not respond within 10 s');
   });
 
   it.each([['hang' as const], [new Error('refused')], [{ status: 503, retryAfter: '60', text: '' }]])(
-    'ends in time, whatever the receiver does (%s)',
+    'finishes in time regardless of the receiver (%s)',
     async (answer) => {
       const { clock, sender, notes } = lab([answer]);
       sender.push([body(1), body(2)]);
@@ -118,35 +118,35 @@ describe('a sender', () => {
       await clock.advance(200);
       expect(isOver).toBe(true);
       await end;
-      expect(notes.at(-1)).toContain('the last among them: its totals are short');
+      expect(notes.at(-1)).toContain('including the last one, so the reported totals are too low');
     },
   );
 
-  it('sends the last one at once when the receiver is back, instead of what waited', async () => {
+  it('sends the last batch immediately when the receiver is back, instead of the queued ones', async () => {
     const { clock, sender, marks, notes } = lab([{ status: 503, retryAfter: '60', text: '' }, good]);
     sender.push([body(1), body(2), body(3)]);
     await clock.advance(100);
     await sender.finish([body(9)], 4_000);
     expect(marks()).toEqual([1, 9]);
-    expect(notes.at(-1)).toBe('warning: --out otlp: 3 of 4 batches were not delivered; later ones hold their totals');
+    expect(notes.at(-1)).toBe('warning: --out otlp: 3 of 4 batches were not delivered; later batches contain their totals');
   });
 
-  it('tells once that a receiver takes batches in part, and at the end how much it refused', async () => {
+  it('reports partial acceptance once, and the rejected total at the end', async () => {
     const inPart = { ...good, text: 'in part' };
     const { clock, sender, notes } = lab([good, inPart, inPart, good, inPart]);
     for (let mark = 1; mark <= 30; mark++) {
       sender.push([body(mark)]);
       await clock.advance(5_000);
     }
-    const first = 'warning: --out otlp: http://metrics.example/v1/metrics took a batch in part, without 3 data points: too old';
+    const first = 'warning: --out otlp: http://metrics.example/v1/metrics accepted a batch partially and rejected 3 data points: too old';
     expect(notes).toEqual([first]);
     await sender.finish([body(31)], 4_000);
-    expect(notes).toEqual([first, 'warning: --out otlp: http://metrics.example/v1/metrics refused 87 data points in all']);
+    expect(notes).toEqual([first, 'warning: --out otlp: http://metrics.example/v1/metrics rejected 87 data points in total']);
   });
 });
 
 describe('flags and environment', () => {
-  it('take addresses without credentials and headers with', () => {
+  it('accept credentials in headers but not in URLs', () => {
     expect(outputUrl('otlp', 'https://x.example:4318/a?b').ok).toBe(true);
     for (const wrong of ['x.example', 'ftp://x', '', 'http://']) expect(outputUrl('otlp', wrong).ok).toBe(false);
     const refused = outputUrl('otlp', 'https://me:hunter2@x.example');
@@ -175,7 +175,7 @@ describe('flags and environment', () => {
     ['host', null],
     ['', null],
     ['a:b:1', null],
-  ])('listen on %s', (text, address) => {
+  ])('parse the listen address %s', (text, address) => {
     expect(parseListenAddress(text)).toEqual(address);
   });
 });

@@ -1,5 +1,5 @@
-// The pacer on a clock of its own: due times that do not drift over hours, lateness as it is, what a stall makes good
-// and what it leaves out, and the numbers of packets through mute, digits and skips.
+// Tests the pacer on a virtual clock: due times do not drift over hours, lateness is reported accurately, short stalls
+// are caught up and long ones skipped, and sequence numbers stay consistent across mute, DTMF and skips.
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -42,7 +42,7 @@ function createLab(startMs: number) {
     woken,
     advance,
     skipped: () => skipped,
-    /** Advances once a millisecond, as a worker does. */
+    /** Advances in steps of one millisecond, as a worker does. */
     run(ms: number): void {
       const untilMs = nowMs + ms;
       while (nowMs < untilMs) advance(Math.min(untilMs, nowMs + 1));
@@ -57,10 +57,10 @@ function createLab(startMs: number) {
 
 describe('due times', () => {
   it.each([
-    ['audio of 20 ms', audio],
-    ['video of 15 frames a second', profileScript('video-150k')],
+    ['audio in 20 ms packets', audio],
+    ['video at 15 frames per second', profileScript('video-150k')],
     [
-      'video whose frames are no whole milliseconds',
+      'video with a fractional frame interval',
       videoScript({ codec: 'H264', bitsPerSecond: 60_000, framesPerSecond: 7, gop: 9, packetBytesMax: 900 }),
     ],
   ])('do not drift in four hours: %s', (_name, script) => {
@@ -87,13 +87,13 @@ describe('due times', () => {
       skipped: (packets) => expect(packets).toBe(0),
     });
     pacer.open(0, { compiled: compileScript(script, null), group: 0, startMs, firstSequence: 65_530, firstTimestamp: -500 });
-    // As a worker's turns come: when the pacer asked for, and up to a timer's tick and a half later.
+    // Like a worker, wake up at the time the pacer requested, plus up to 1.5 timer ticks.
     while (nowMs < startMs + hoursMs) nowMs = Math.max(nowMs, pacer.advance(nowMs)) + rng.float() * 1.5;
     const cycles = (nowMs - startMs) / script.cycleMs;
     expect(Math.abs(count - cycles * script.packets.length)).toBeLessThan(script.packets.length + 1);
   });
 
-  it('are spread as the starts of the streams are, not in bursts', () => {
+  it('are spread like the start times of the streams, without bursts', () => {
     const lab = createLab(0);
     for (let stream = 0; stream < 200; stream++) lab.open(audio, { stream, startMs: stream / 10 });
     lab.run(10_000);
@@ -103,7 +103,7 @@ describe('due times', () => {
     expect(Math.max(...byTurn.values())).toBeLessThanOrEqual(13);
   });
 
-  it('of one turn are handed over group by group', () => {
+  it('of one turn are dispatched group by group', () => {
     const lab = createLab(0);
     for (let stream = 0; stream < 12; stream++) lab.open(audio, { stream, group: stream % 3 });
     lab.run(1);
@@ -112,7 +112,7 @@ describe('due times', () => {
     expect(groups.filter((group, at) => group !== groups[at - 1])).toHaveLength(3);
   });
 
-  it('are Infinity when nothing waits', () => {
+  it('are Infinity when nothing is pending', () => {
     const lab = createLab(0);
     lab.open(null);
     expect(lab.advance(5)).toBe(Number.POSITIVE_INFINITY);
@@ -125,7 +125,7 @@ describe('due times', () => {
 });
 
 describe('a stall', () => {
-  it('is made good when it is short, each packet as late as it is', () => {
+  it('is caught up if it is short, and each packet reports its lateness', () => {
     const lab = createLab(0);
     lab.open(audio);
     lab.advance(0.25);
@@ -134,7 +134,7 @@ describe('a stall', () => {
     expect(lab.skipped()).toBe(0);
   });
 
-  it('leaves out what is more than 200 ms late: numbers go on, media time has passed, and it is counted', () => {
+  it('skips and counts packets more than 200 ms late: sequence numbers continue and media time advances', () => {
     const lab = createLab(0);
     lab.open(audio);
     lab.advance(1);
@@ -150,8 +150,8 @@ describe('a stall', () => {
   });
 });
 
-describe('what is not sent', () => {
-  it('takes no numbers but its time: mute, and digits in place of audio', () => {
+describe('a stream', () => {
+  it('advances media time but not sequence numbers while muted or sending DTMF', () => {
     const lab = createLab(0);
     lab.open(audio);
     lab.run(50);
@@ -167,7 +167,7 @@ describe('what is not sent', () => {
     expect(lab.sent.at(-1)).toMatchObject({ sequence: 65_535, timestamp: -500 + 320 * 8 });
   });
 
-  it('wakes once for what else a stream waits for', () => {
+  it('is woken once at the requested time', () => {
     const lab = createLab(0);
     lab.open(null);
     lab.pacer.wakeAt(0, Number.POSITIVE_INFINITY);
@@ -178,7 +178,7 @@ describe('what is not sent', () => {
     expect(lab.woken).toEqual([0]);
   });
 
-  it('may be closed by the packet before it', () => {
+  it('may be closed by the preceding packet of another stream', () => {
     const sent: number[] = [];
     const pacer = new Pacer<null>(0, {
       packet(stream) {
@@ -197,22 +197,22 @@ describe('what is not sent', () => {
   });
 
   it.each([
-    ['nothing to send', { packets: [] }],
-    ['a cycle without length', { cycleMs: 0 }],
+    ['no packets', { packets: [] }],
+    ['a zero-length cycle', { cycleMs: 0 }],
     ['due times that go backwards', { packets: [30, 10].map((dueMs) => ({ ...audio.packets[0]!, dueMs })), cycleMs: 40 }],
     ['due times beyond the cycle', { packets: [{ ...audio.packets[0]!, dueMs: 21 }] }],
-  ])('is a script with %s', (_name, changes) => {
+  ])('cannot use a script with %s', (_name, changes) => {
     expect(() => compileScript({ ...audio, ...changes }, null)).toThrow(RangeError);
   });
 });
 
-it('a rewind makes the next frame the keyframe, and numbers and media time go on', () => {
+it('a rewind makes the next frame the keyframe, and sequence numbers and media time continue', () => {
   const { pacer, sent, advance } = createLab(0);
   const compiled = compileScript(profileScript('video-150k'), null);
   pacer.open(0, { compiled, group: 0, startMs: 0, firstSequence: 0, firstTimestamp: 0 });
   for (let atMs = 0; atMs < 4600; atMs += 10) {
     advance(atMs);
-    // The second falls into the keyframe that the first has asked for.
+    // The second rewind occurs during the keyframe that the first one requested.
     if (atMs === 2500 || atMs === 2540) pacer.rewind(0);
   }
   expect(sent.filter(({ packet }) => packet === 0).map(({ timestamp }) => timestamp / 6000)).toEqual([0, 30, 38, 68]);

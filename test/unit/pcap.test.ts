@@ -1,5 +1,6 @@
-// Capture files made here byte by byte: both containers in all their byte orders and clocks, every link type, IPv4 and
-// IPv6, and the RTP stream that is found in them - the right one, in order, once - or the reason why none is.
+// Tests capture files built byte by byte: both container formats in all byte orders and timestamp resolutions, every
+// link type, IPv4 and IPv6. The right RTP stream must be extracted in order and without duplicates, or the reason must
+// be reported.
 
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
@@ -24,8 +25,8 @@ describe('containers', () => {
     ['pcap, big-endian, us', classic(call([1, 2, 3]), { isLittle: false })],
     ['pcap, little-endian, ns', classic(call([1, 2, 3], undefined, 1_000_000), { magic: 0xa1b23c4d })],
     ['pcap, big-endian, ns', classic(call([1, 2, 3], undefined, 1_000_000), { magic: 0xa1b23c4d, isLittle: false })],
-    ['pcap, packed', gzipSync(classic(call([1, 2, 3])))],
-    ['pcap in which nothing of the media was cut', classic(call([1, 2, 3]), { cut: 9 })],
+    ['pcap, gzipped', gzipSync(classic(call([1, 2, 3])))],
+    ['pcap with a snap length that cut no media', classic(call([1, 2, 3]), { cut: 9 })],
     ['pcapng, little-endian, us', nextGeneration(call([1, 2, 3]))],
     ['pcapng, big-endian, ns', nextGeneration(call([1, 2, 3], undefined, 1_000_000), { isLittle: false, resolution: 9 })],
   ])('%s', (_, bytes) => {
@@ -37,9 +38,12 @@ describe('containers', () => {
     ]);
   });
 
-  it.each([classic(call([1, 2, 3])), nextGeneration(call([1, 2, 3]))])('gives what came before the file breaks off', (bytes) => {
-    expect(stream(bytes.subarray(0, bytes.length - 5)).packets).toHaveLength(2);
-  });
+  it.each([classic(call([1, 2, 3])), nextGeneration(call([1, 2, 3]))])(
+    'returns the packets before the end of a truncated file',
+    (bytes) => {
+      expect(stream(bytes.subarray(0, bytes.length - 5)).packets).toHaveLength(2);
+    },
+  );
 
   it.each([
     ['not-pcap', new Uint8Array(0)],
@@ -60,7 +64,7 @@ describe('containers', () => {
     ['link-type', classic(call([1, 2]), { linkType: 105 })],
     ['no-rtp', classic(call([1]))],
     ['no-rtp', classic(call([1, 2], () => ethernet(ipv4(udp(new Uint8Array(50))))))],
-  ])('refuses with %s', (kind, bytes) => {
+  ])('fails with %s', (kind, bytes) => {
     expect(failureOf(bytes)).toBe(kind);
   });
 });
@@ -90,7 +94,7 @@ describe('frames', () => {
     ['IPv6 fragments', ipv6(concat(hex('1100 0001 0000 0000'), packet), 44)],
     ['a UDP length beyond the packet', ipv4(concat(u16(1), u16(2), u16(50), u16(0)))],
     ['a UDP length below its header', ipv4(concat(u16(1), u16(2), u16(7), u16(0)))],
-  ])('%s is none', (_, bytes) => {
+  ])('%s is not a datagram', (_, bytes) => {
     expect(datagramOf({ atMs: 0, linkType: 101, bytes })).toBeNull();
   });
 });
@@ -99,7 +103,7 @@ describe('the stream', () => {
   const frames = (packets: readonly Uint8Array[], ports: readonly [number, number] = [4000, 5000]): Frame[] =>
     packets.map((packet, index) => ({ seconds: 5, fraction: index * 20_000, bytes: ethernet(ipv4(udp(packet, ...ports))) }));
 
-  it('comes in the order of its sequence numbers, each packet once, over the wrap', () => {
+  it('is ordered by sequence number across the wraparound, without duplicates', () => {
     const order = [65_534, 0, 65_535, 65_535, 2, 1];
     const packets = order.map((sequence) => rtp({ sequence, timestamp: 160 * (sequence < 1000 ? sequence + 65_536 : sequence) }));
     const { packets: read } = stream(classic(frames(packets)));
@@ -107,7 +111,7 @@ describe('the stream', () => {
     expect(read.map(({ atMs }) => atMs)).toEqual(read.map(({ atMs }) => atMs).toSorted((a, b) => a - b));
   });
 
-  it('is the one with the most packets, or the one that was asked for', () => {
+  it('is the one with the most packets, or the requested one', () => {
     const few = frames(
       [1, 2].map((sequence) => rtp({ sequence, ssrc: 8, type: 96 })),
       [6000, 6002],
@@ -135,7 +139,7 @@ describe('the stream', () => {
     ]);
   });
 
-  it('passes over RTP whose extension or padding is longer than the packet', () => {
+  it('skips RTP whose extension or padding is longer than the packet', () => {
     const bad = [
       concat(hex('90000001'), u32(0), u32(7), hex('bede00ff')),
       concat(hex('a0000001'), u32(0), u32(7), hex('ff')),
@@ -144,7 +148,7 @@ describe('the stream', () => {
     expect(failureOf(classic(frames([...bad, ...bad])))).toBe('no-rtp');
   });
 
-  it('is told by the container as a result, too', () => {
+  it('is also available as the raw frames of the container', () => {
     expect(readPcap(classic(call([1, 2])))).toMatchObject({ ok: true, frames: [{ linkType: 1, atMs: 1_000_000 }, { atMs: 1_000_020 }] });
   });
 });

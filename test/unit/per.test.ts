@@ -1,4 +1,5 @@
-// Aligned PER against encodings worked out by hand from ITU-T X.691, and against bytes that are meant to cost.
+// Tests aligned PER against encodings derived by hand from ITU-T X.691, and against inputs designed to be expensive to
+// decode.
 
 import { describe, expect, it } from 'vitest';
 import { chosen, constantPer, decodePer, encodePer } from '../../node/wire/per/codec.ts';
@@ -37,7 +38,7 @@ function decoded<Value>(type: Type<Value>, bytes: Uint8Array): Value {
   return result.value;
 }
 
-describe('behind one set bit, which shows the padding', () => {
+describe('after one set bit, which reveals the padding', () => {
   it.each<[string, Type, unknown, string]>([
     ['a range of one', integer(5, 5), 5, '80'],
     ['a range of 8', integer(3, 10), 8, 'd0'],
@@ -45,22 +46,22 @@ describe('behind one set bit, which shows the padding', () => {
     ['a range of 256', integer(1, 256), 20, '80 13'],
     ['a range of 257', integer(0, 256), 1, '80 0001'],
     ['a range of 64K', integer(0, 65_535), 1720, '80 06b8'],
-    ['a range just above', integer(0, 65_536), 256, 'a0 0100'],
-    ['the least of 32 bits', integer(1, 2 ** 32 - 1), 1, '80 00'],
-    ['the most of 32 bits', integer(0, 2 ** 32 - 1), 2 ** 32 - 1, 'e0 ffffffff'],
+    ['a range just above 64K', integer(0, 65_536), 256, 'a0 0100'],
+    ['the minimum of a 32-bit range', integer(1, 2 ** 32 - 1), 1, '80 00'],
+    ['the maximum of a 32-bit range', integer(0, 2 ** 32 - 1), 2 ** 32 - 1, 'e0 ffffffff'],
     ['a lower bound only', integer(-1), 127, '80 01 80'],
     ['128 without bounds', integer(), 128, '80 02 0080'],
     ['-128', integer(), -128, '80 01 80'],
     ['-129', integer(), -129, '80 02 ff7f'],
     ['inside an extensible range', extensible(integer(1, 32_768)), 2190, '80 088d'],
-    ['outside it', extensible(integer(1, 32_768)), 40_000, 'c0 03 009c40'],
+    ['outside an extensible range', extensible(integer(1, 32_768)), 40_000, 'c0 03 009c40'],
     ['two octets', octets(2), hex('ff01'), 'ff8080'],
     ['three octets', octets(3), hex('010203'), '80 010203'],
     ['one or two octets', octets(1, 2), hex('0102'), 'c0 0102'],
     ['outside an extensible size', extensible(octets(1)), hex('0102'), 'c0 02 0102'],
     ['three bits', bits(3), { bytes: hex('a0'), bitCount: 3 }, 'd0'],
-    ['any bits', bits(), { bytes: hex('ff80'), bitCount: 9 }, '80 09 ff80'],
-    ['digits by their place', digits, '#19', '82 04c0'],
+    ['an unconstrained bit string', bits(), { bytes: hex('ff80'), bitCount: 9 }, '80 09 ff80'],
+    ['digits by their index in the alphabet', digits, '#19', '82 04c0'],
     ['a key by its code', ia5String(1, 1, '0123456789#*ABCD!'), 'A', 'a080'],
     ['two characters', ia5String(2), 'AB', 'a0a100'],
     ['up to two characters', ia5String(1, 2), 'AB', 'c0 4142'],
@@ -88,7 +89,7 @@ it.each<[number, string]>([
   [16_383, 'bfff(16383)'],
   [16_384, 'c1(16384)00'],
   [81_923, 'c4(65536)c1(16384)03(3)'],
-])('tells a length of %i as %s', (length, expected) => {
+])('encodes a length of %i as %s', (length, expected) => {
   const value = new Uint8Array(length).fill(0xaa);
   expect(hexOf(encodePer(octets(), value)).replace(/a+/g, (run) => `(${run.length / 2})`)).toBe(expected);
   const Wrapped = sequence({ value: open(octets()), after: integer() });
@@ -102,14 +103,17 @@ describe('versions', () => {
 
   it.each<[string, Type]>([
     ['has no additions', sequence({ id: BOOLEAN }, {})],
-    ['has fewer', sequence({ id: BOOLEAN }, { kind: Abc })],
-    ['has more', sequence({ id: BOOLEAN }, each(OPAQUE, 'a', 'b', 'c', 'd'))],
-    ['leaves out what one holds', sequence({ id: BOOLEAN }, { kind: choice(each(UNSUPPORTED, 'a', 'b', 'c'), {}), name: digits })],
-  ])('a table that %s gives the same bytes back', (_, Other) => {
+    ['has fewer additions', sequence({ id: BOOLEAN }, { kind: Abc })],
+    ['has more additions', sequence({ id: BOOLEAN }, each(OPAQUE, 'a', 'b', 'c', 'd'))],
+    [
+      'does not support the contents of an addition',
+      sequence({ id: BOOLEAN }, { kind: choice(each(UNSUPPORTED, 'a', 'b', 'c'), {}), name: digits }),
+    ],
+  ])('a schema that %s re-encodes the same bytes', (_, Other) => {
     expect(encodePer(Other, decoded(Other, bytes))).toEqual(bytes);
   });
 
-  it('a field can be added to what an older sender wrote', () => {
+  it('a field can be added to a value from an older sender', () => {
     const old = decoded(New, encodePer(sequence({ id: BOOLEAN }, { kind: Abc }), { id: true, kind: { a: null } }));
     expect(decoded(New, encodePer(New, { ...old, last: true }))).toEqual({ id: true, kind: { a: null }, last: true });
   });
@@ -117,7 +121,7 @@ describe('versions', () => {
   it('an unknown alternative has a name', () => expect(chosen(decoded(Abc, hex('85 0100')))).toBe('unknownExtension'));
 });
 
-it('encodes a constant once for each bit that it can begin at', () => {
+it('encodes a constant once per starting bit offset', () => {
   const Part = sequence({ a: BOOLEAN, b: integer(0, 255), c: BOOLEAN });
   const Whole = sequence({ before: listOf(BOOLEAN), part: Part, after: BOOLEAN });
   const part = constantPer(Part, { a: true, b: 7, c: false });
@@ -133,25 +137,25 @@ const Chain: Type = sequence({ next: optional(recursive(() => Chain)) });
 it.each<[string, Type, string, string]>([
   ['nothing', NULL, '', 'truncated'],
   ['a length without its bytes', octets(), 'c4 00', 'truncated'],
-  ['a value that runs out of its open type', open(integer(0, 65_535)), '01 0000', 'truncated'],
+  ['a value that overruns its open type', open(integer(0, 65_535)), '01 0000', 'truncated'],
   ['a count without its items', listOf(BOOLEAN), 'bfff 00', 'truncated'],
   ['five fragments', octets(), 'c5', 'invalid'],
   ['a number beyond its range', integer(0, 4), 'e0', 'invalid'],
-  ['a number of no bytes', integer(), '00', 'invalid'],
+  ['a zero-length number', integer(), '00', 'invalid'],
   ['a fourth of three alternatives', Abc, '60', 'invalid'],
   ['a digit beyond the alphabet', digits, '00 f0', 'invalid'],
-  ['an arc without an end', OID, '02 0081', 'invalid'],
+  ['an unterminated arc', OID, '02 0081', 'invalid'],
   ['a number of 64 bits', integer(), '08 0102030405060708', 'unsupported'],
-  ['65,536 items of no bits', listOf(NULL), 'c4 00', 'too-large'],
-  ['many short lists of them', listOf(listOf(NULL)), '7f'.repeat(128), 'too-large'],
-  ['nesting without end', Chain, 'ff'.repeat(1000), 'too-deep'],
-])('refuses %s', (_, type, bytes, kind) => {
+  ['65,536 zero-bit items', listOf(NULL), 'c4 00', 'too-large'],
+  ['many short lists of zero-bit items', listOf(listOf(NULL)), '7f'.repeat(128), 'too-large'],
+  ['unlimited nesting', Chain, 'ff'.repeat(1000), 'too-deep'],
+])('rejects %s', (_, type, bytes, kind) => {
   expect(decodePer(type, hex(bytes))).toMatchObject({ ok: false, failure: { kind } });
 });
 
-it('says where a fault is, the peer’s or ours', () => {
+it('reports the field path of decoding and encoding errors', () => {
   const Call = sequence({ to: choice({ digits }) });
-  expect(decodePer(Call, hex('08'))).toMatchObject({ failure: { detail: 'to.digits: ends too early' } });
+  expect(decodePer(Call, hex('08'))).toMatchObject({ failure: { detail: 'to.digits: truncated' } });
   expect(() => encodePer(Call, { to: { digits: 'x' } })).toThrow('cannot encode to.digits: a character outside the alphabet');
   expect(() => encodePer(Call, { to: { digits: '' } })).toThrow('size 0 is outside 1..128');
   expect(() => encodePer(Call, { to: {} })).toThrow('to: no alternative is chosen');

@@ -1,4 +1,5 @@
-// Tests how threshold limits on percent metrics are read, and what `validate` says about those without a `%`.
+// Tests how threshold limits on percent metrics are interpreted, and the notes that `validate` prints for those without
+// a `%`.
 
 import { describe, expect, it } from 'vitest';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';

@@ -1,4 +1,4 @@
-// Whether this machine is large enough is known before a swarm forms on it.
+// Tests that the capacity of the local machine is checked before a swarm is started on it.
 
 import { expect, it } from 'vitest';
 import { tooSmallProblem } from '../../node/commands/parts/placed-plan.ts';
@@ -20,7 +20,7 @@ groups:
   return tooSmallProblem({ scenario, plan: makePlan(scenario) }, { nodes: 2, cores: 1 });
 }
 
-it('a machine that is too small says how much is needed and how much is there; one that suffices says nothing', async () => {
+it('a machine that is too small reports the needed and available cores; a sufficient one reports nothing', async () => {
   expect(await problemOf(10)).toBeNull();
   expect(await problemOf(100_000)).toMatchObject({
     code: 'QUILT_TOO_SMALL',

@@ -1,5 +1,5 @@
-// The run by vendor and region: the parts add up to the whole, losing claims count nowhere, memory is bounded, and a
-// run in one place says nothing of places.
+// Tests the breakdown of a run by provider and region: the parts add up to the total, losing claims are not counted,
+// memory is limited, and a run in a single location has no breakdown.
 
 import { describe, expect, it } from 'vitest';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';
@@ -14,7 +14,7 @@ const METRIC = 'http_req_duration';
 const types = [{ type: 'http', metrics: [{ name: METRIC, kind: 'trend', unit: 'ms', help: '' }] }] as const;
 const load = (claim: string, started: number) => [{ owned: started, active: started, started, claims: [claim] }];
 
-/** Windows of these nodes, one each: so many endpoints, one sample of so many ms. */
+/** Summarizes one window per node, with `started` endpoints and one sample of `ms` milliseconds. */
 function fold(nodes: Readonly<Record<string, { labels: Tags; started: number; ms: number; claim?: string; tainted?: string[] }>>) {
   const places: PlaceRules = { labelsOf: (node) => nodes[node]?.labels ?? {}, isKept: (metric) => placeMetrics(types).includes(metric) };
   const aggregate = createAggregate({ isWinner: (claimId) => claimId !== 'lost', places });
@@ -50,7 +50,7 @@ describe('places', () => {
   });
   const of = (label: string, value: string) => summary.places.find((place) => place.label === label && place.value === value);
 
-  it('have what their nodes did, and nothing of claims that lost', () => {
+  it('contain the data of their nodes, without losing claims', () => {
     expect(of('vendor', 'aws')).toMatchObject({ nodes: 2, started: 5, windows: 2, windowsTainted: 1 });
     expect(of('vendor', 'gce')).toMatchObject({ nodes: 2, started: 4 });
     expect(of('vendor', 'none')).toMatchObject({ nodes: 2, started: 7 });
@@ -60,7 +60,7 @@ describe('places', () => {
     expect(slow).toMatchObject({ metric: METRIC, unit: 'ms', values: { kind: 'trend', count: 1 } });
   });
 
-  it.each(['vendor', 'region'])('add up to the whole by %s', (label) => {
+  it.each(['vendor', 'region'])('add up to the total by %s', (label) => {
     const parts = summary.places.filter((place) => place.label === label);
     const sum = (of: (place: (typeof parts)[number]) => number): number => parts.reduce((total, place) => total + of(place), 0);
     expect(sum(({ started }) => started)).toBe(summary.load.total.started);
@@ -72,18 +72,18 @@ describe('places', () => {
     expect(counts.reduce((total, { count }) => total + count, 0)).toBe(whole?.kind === 'trend' ? whole.count : 0);
   });
 
-  it('stand in the summary that people read', () => {
+  it('appear in the text summary', () => {
     const text = renderSummary(summary, { color: false, columns: 120 }).join('\n');
     expect(text).toMatch(/LOCATIONS/);
     expect(text).toMatch(/vendor {2}aws +2 +5 .*30\.\d ms +1 window/);
   });
 
-  it('say nothing of a run in one place, or of nodes without labels', () => {
+  it('are omitted for a run in one location, or for nodes without labels', () => {
     expect(fold({ a: { labels: aws, started: 1, ms: 1 }, b: { labels: aws, started: 1, ms: 1 } }).places).toEqual([]);
     expect(fold({ a: { labels: {}, started: 1, ms: 1 } }).places).toEqual([]);
   });
 
-  it('are bounded: what comes after is counted together', () => {
+  it('are limited in number, and the excess is counted together', () => {
     const many = Object.fromEntries(
       Array.from({ length: 400 }, (_, index) => [`n${index}`, { labels: { vendor: `v${index}`, region: `r${index}` }, started: 1, ms: 1 }]),
     );

@@ -1,4 +1,4 @@
-// The short way through dag-cbor reads, writes and refuses what the library does.
+// Tests that the fast path for dag-cbor decodes, encodes and rejects exactly what the library does.
 
 import { decode, encode } from '@ipld/dag-cbor';
 import { expect, it } from 'vitest';
@@ -23,7 +23,7 @@ const LABELED = [
 ];
 const VALUES = [...WHOLES, 1.5, 'ä', ['Aa', 'BB', ''], [[], [Uint8Array.of(1, 2)]], { a: null }, LABELED];
 
-it.each(VALUES.map((value) => [value]))('agrees with the library on %j: whole, cut, prolonged and changed', (value) => {
+it.each(VALUES.map((value) => [value]))('agrees with the library on %j: intact, truncated, extended and corrupted', (value) => {
   const bytes = Uint8Array.from(encode(value));
   const changed = [...bytes.keys()].flatMap((at) => [
     bytes.slice(0, at),
