@@ -1,5 +1,5 @@
-// The pure parts of the endpoint types, by tables and properties: templates, JSON paths, think times, statuses, checks,
-// URLs, cookies, lines, gaps.
+// Table and property tests for the pure helpers of the endpoint types: templates, JSON paths, think times, statuses,
+// checks, URLs, line splitting and sequence gaps.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -29,13 +29,13 @@ describe('templates', () => {
     ['${ a b }', {}, '${ a b }'],
   ])('%s', (source, values, rendered) => expect(compileTemplate(source).render(values as Record<string, string>)).toBe(rendered));
 
-  it('prefers what the endpoint knows at the moment, and names what is missing', () => {
+  it('prefers the current values of the endpoint and lists missing variables', () => {
     const template = compileTemplate('${a} ${b} ${c}');
     expect(template.render({ a: '1', b: '2', c: '3' }, { b: 'x' })).toBe('1 x 3');
     expect(missingNames(template, { a: '1' }, { b: '2' })).toEqual(['c']);
   });
 
-  it('renders JSON that parses to what was meant, whatever the value holds', () => {
+  it('escapes any value when rendering JSON', () => {
     const template = compileJsonTemplate({ text: '<${v}>', at: '${message.sentAtMs}', list: ['${v}'] }, ['message.sentAtMs']);
     fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (v) => {
@@ -55,11 +55,11 @@ it.each([
   ['$.length', 'text', undefined],
 ])('json path %s', (path, value, found) => expect(lookUp(value, parseJsonPath(path) ?? [])).toEqual(found));
 
-it.each(['', '$.', 'a..b', 'a[', 'a[x]', 'a b', '$.*', '$..a'])('refuses the path "%s"', (path) =>
+it.each(['', '$.', 'a..b', 'a[', 'a[x]', 'a b', '$.*', '$..a'])('rejects the path "%s"', (path) =>
   expect(parseJsonPath(path)).toBeUndefined(),
 );
 
-it('draws think times within their bounds and about their mean', () => {
+it('draws non-negative think times with the expected mean', () => {
   const rng = createRng(7);
   const mean = (written: unknown): number => {
     const think = thinkShape.parse(written);
@@ -79,7 +79,7 @@ it.each([
   ['2xx', 300, false],
   ['200-204', 204, true],
   [[201, '4xx'], 404, true],
-])('status %j has %i: %s', (written, status, is) => expect(isStatusIn(status, statusesShape.parse(written))).toBe(is));
+])('status %j includes %i: %s', (written, status, is) => expect(isStatusIn(status, statusesShape.parse(written))).toBe(is));
 
 describe('checks', () => {
   const text = JSON.stringify({ ok: true, n: 5, list: [{ id: 'x1' }] });
@@ -111,11 +111,11 @@ describe('checks', () => {
   });
 
   it.each([{ status: 200, bodyContains: 'x' }, {}, { status: 200, equals: 1 }, { json: 'a..b' }, { bodyMatches: '(' }])(
-    'refuses %j',
+    'rejects %j',
     (written) => expect(checkShape.safeParse(written).success).toBe(false),
   );
 
-  it('captures text, and nothing where there is nothing', () => {
+  it('captures text, or undefined if nothing matches', () => {
     const take = (options: object): string | undefined => compileCapture('c', options).take(answer);
     expect(take({ json: '$.n' })).toBe('5');
     expect(take({ json: '$.gone' })).toBeUndefined();
@@ -125,7 +125,7 @@ describe('checks', () => {
   });
 });
 
-it('tells every problem of the options with its place', () => {
+it('reports every invalid option with its path', () => {
   const result = optionsShape.safeParse({
     timeout: 5,
     retires: 1,
@@ -158,7 +158,7 @@ it('resolves a Location as browsers do', () => {
   expect(resolveLocation(from, 'javascript:alert(1)')).toBeUndefined();
 });
 
-it('cuts any chunking of a stream into the same lines', () => {
+it('splits a stream into the same lines for any chunking', () => {
   fc.assert(
     fc.property(
       fc.array(fc.string({ unit: 'grapheme', maxLength: 20 }).filter((text) => !text.includes('\n'))),
@@ -197,7 +197,7 @@ it.each([
   ['{', 'string'],
 ])('line %s', (line, kind) => expect(typeof parseLine(line)).toBe(kind));
 
-it('counts what is missing between the numbers of one sender', () => {
+it('counts the gaps in the sequence numbers of each sender', () => {
   const seen: boolean[] = [];
   const gaps = new Gaps(new SentIds(), { add: (pass, count = 1) => void seen.push(...Array(count).fill(pass)) });
   for (const id of ['a.0.5', 'a.0.6', 'b.0.0', 'a.0.9', 'a.0.8', 'odd', 'b.0.1']) gaps.note(id);
@@ -239,7 +239,7 @@ describe('admission', () => {
   });
 });
 
-it('refuses a registry with a broken or a second type, and says all faults', () => {
+it('rejects a registry with invalid or duplicate types and lists all errors', () => {
   const good = { type: 'one', summary: 's', options: {}, targets: () => [], metrics: [], costMillicores: () => 1, prepare: () => {} };
   expect([...endpointTypesOf([{ file: 'one.ts', module: { endpointType: good } }]).keys()]).toEqual(['one']);
   const clash = { ...good, type: 'two', metrics: [{ name: 'data_sent', kind: 'trend', unit: 'ms', help: '' }] };

@@ -13,7 +13,7 @@ const codeOf = (result: { ok: boolean; problems?: readonly { code: string }[] })
 const [first, second] = sampleEntries();
 if (first === undefined || second === undefined) throw new Error('no samples');
 
-/** The entry with one part of its content, or the whole of it, replaced. */
+/** Encodes the sample entry with modified content and its original signature. */
 function forged(change: (content: unknown[]) => unknown): Uint8Array {
   const [content, sig] = decodeCbor(entryCodec.encode(second as never)) as [Uint8Array, Uint8Array];
   const parts = decodeCbor(content) as unknown[];
@@ -21,7 +21,7 @@ function forged(change: (content: unknown[]) => unknown): Uint8Array {
 }
 
 describe('an entry', () => {
-  it('survives the wire and is signed by its author only', () => {
+  it('round-trips and verifies only for its author', () => {
     for (const entry of sampleEntries()) {
       const decoded = entryCodec.decode(entryCodec.encode(entry));
       expect(decoded).toEqual({ ok: true, value: entry });
@@ -38,7 +38,7 @@ describe('an entry', () => {
     expect(received.ok && Buffer.compare(entryCodec.encode({ ...received.value }), entryCodec.encode(first))).toBe(0);
   });
 
-  it('says of a scout what nodes can read that know of load alone', () => {
+  it('encodes the hello of a scout so that nodes without the scout role can read it', () => {
     const { capabilities } = sampleBodies.hello;
     const body = { ...sampleBodies.hello, voter: false, role: 'scout', capabilities: { ...capabilities, types: [] } } as const;
     const { role, ...unroled } = body;
@@ -47,7 +47,7 @@ describe('an entry', () => {
     expect(entryCodec.decode(entryCodec.encode(sealed))).toEqual({ ok: true, value: sealed });
   });
 
-  it('of another swarm has another hash, so its signature does not verify', () => {
+  it('from another swarm has a different hash, so its signature does not verify', () => {
     const elsewhere = createEntryCodec('another-swarm').decode(entryCodec.encode(first));
     expect(elsewhere.ok && elsewhere.value.hash).not.toBe(first.hash);
     expect(elsewhere.ok && entryCodec.isSigned(elsewhere.value, verifyByNode)).toBe(false);
@@ -59,29 +59,29 @@ describe('an entry', () => {
     ['an extra key', (parts: unknown[]) => parts.with(5, { ...sampleBodies.vote, extra: 1 }), 'QUILT_ENTRY_MALFORMED'],
     ['a missing key', (parts: unknown[]) => parts.with(5, { term: 3 }), 'QUILT_ENTRY_MALFORMED'],
     ['a wrong type', (parts: unknown[]) => parts.with(5, { ...sampleBodies.vote, term: '3' }), 'QUILT_ENTRY_MALFORMED'],
-    ['a fraction for a count', (parts: unknown[]) => parts.with(5, { ...sampleBodies.vote, term: 3.5 }), 'QUILT_ENTRY_MALFORMED'],
+    ['a fractional term', (parts: unknown[]) => parts.with(5, { ...sampleBodies.vote, term: 3.5 }), 'QUILT_ENTRY_MALFORMED'],
     ['a negative term', (parts: unknown[]) => parts.with(5, { ...sampleBodies.vote, term: -1 }), 'QUILT_ENTRY_MALFORMED'],
     [
-      'a term near the end of the numbers',
+      'a term near the largest safe integer',
       (parts: unknown[]) => parts.with(5, { ...sampleBodies.vote, term: 2 ** 53 - 1 }),
       'QUILT_ENTRY_MALFORMED',
     ],
-    ['a list for a body', (parts: unknown[]) => parts.with(5, []), 'QUILT_ENTRY_MALFORMED'],
+    ['a list as the body', (parts: unknown[]) => parts.with(5, []), 'QUILT_ENTRY_MALFORMED'],
     ['no predecessor', (parts: unknown[]) => parts.with(2, new Uint8Array(0)), 'QUILT_ENTRY_MALFORMED'],
     ['seq zero', (parts: unknown[]) => parts.with(1, 0), 'QUILT_ENTRY_MALFORMED'],
     ['a long author', (parts: unknown[]) => parts.with(0, 'x'.repeat(129)), 'QUILT_ENTRY_MALFORMED'],
     ['one part too many', (parts: unknown[]) => [...parts, 1], 'QUILT_ENTRY_MALFORMED'],
-    ['a map for content', () => ({ author: 'x' }), 'QUILT_ENTRY_MALFORMED'],
-  ])('with %s is refused', (_what, change, code) => {
+    ['a map as the content', () => ({ author: 'x' }), 'QUILT_ENTRY_MALFORMED'],
+  ])('with %s is rejected', (_what, change, code) => {
     expect(codeOf(entryCodec.decode(forged(change)))).toBe(code);
   });
 
-  it('in non-canonical spelling is refused, though it says the same', () => {
+  it('in a non-canonical encoding is rejected', () => {
     const canonical = entryCodec.encode(second);
-    // The outer list with its length in two bytes instead of one: 0x82 -> 0x98 0x02. The decoder of dag-cbor already
-    // refuses it.
+    // Encodes the length of the outer list in two bytes instead of one (0x82 -> 0x98 0x02), which the dag-cbor decoder
+    // rejects.
     expect(codeOf(entryCodec.decode(Buffer.concat([Buffer.from([0x98, 2]), canonical.subarray(1)])))).toBe('QUILT_ENTRY_MALFORMED');
-    // Map keys in another order: the decoder takes it, so the re-encoding has to notice.
+    // The decoder accepts reordered map keys, so the re-encoding check must detect them.
     const [content, sig] = decodeCbor(canonical) as [Uint8Array, Uint8Array];
     const termKey = Buffer.from('647465726d03', 'hex');
     const candidateKey = encodeCbor(['candidate', author.nodeId]).subarray(1);
@@ -91,7 +91,7 @@ describe('an entry', () => {
     expect(codeOf(entryCodec.decode(encodeCbor([new Uint8Array(swapped), sig])))).toBe('QUILT_ENTRY_NOT_CANONICAL');
   });
 
-  it('that is too large is refused, and one that would be cannot be sealed', () => {
+  it('that is too large is rejected and cannot be sealed', () => {
     expect(codeOf(entryCodec.decode(new Uint8Array(ENTRY_BYTES_MAX + 1)))).toBe('QUILT_ENTRY_TOO_LARGE');
     const claims = Array.from({ length: 90_000 }, (_, shard) => ({ shard, epoch: 1 }));
     const draft = {
@@ -102,15 +102,15 @@ describe('an entry', () => {
       kind: 'claim',
       body: { decision: { author: 'a', seq: 1 }, claims },
     } as EntryDraft;
-    expect(() => entryCodec.seal(draft, author.sign)).toThrow(/in parts/);
+    expect(() => entryCodec.seal(draft, author.sign)).toThrow(/split it into several entries/);
     expect(() => entryCodec.seal({ ...draft, kind: 'bye', body: { reason: 7 } } as never, author.sign)).toThrow(/well formed/);
   });
 
-  it('nested a hundred thousand times is refused, not a crash', () => {
+  it('nested 100,000 levels deep is rejected without a crash', () => {
     expect(codeOf(entryCodec.decode(new Uint8Array(100_000).fill(0x81)))).toBe('QUILT_ENTRY_MALFORMED');
   });
 
-  it('with a key that would change a prototype is refused', () => {
+  it('with a __proto__ key is rejected', () => {
     const withKey = (value: string) => JSON.parse(`{"__proto__": ${value}}`);
     const facts = forged((parts) => parts.with(4, 'meeting').with(5, { facts: [{ meeting: 1, values: withKey('"x"') }], torndown: [] }));
     expect(codeOf(entryCodec.decode(facts))).toBe('QUILT_ENTRY_MALFORMED');
@@ -125,7 +125,7 @@ describe('an entry', () => {
 describe('messages', () => {
   const messageCodec = createMessageCodec(entryCodec);
 
-  it('leave a bad entry out and count it', () => {
+  it('skip and count an invalid entry', () => {
     const bytes = encodeCbor({
       v: 2,
       type: 'entries',
@@ -143,11 +143,11 @@ describe('messages', () => {
     ['a type of wire version 1', { v: 2, type: 'beat', term: 1, beat: 1, swarmMs: 1 }, 'QUILT_MESSAGE_MALFORMED'],
     ['a list', [1], 'QUILT_MESSAGE_MALFORMED'],
     ['nothing', null, 'QUILT_MESSAGE_MALFORMED'],
-  ])('of %s are refused', (_what, message, code) => {
+  ])('with %s are rejected', (_what, message, code) => {
     expect(codeOf(messageCodec.decodeMessage(encodeCbor(message)))).toBe(code);
   });
 
-  it('with many entries are split to fit, each entry in one of them', () => {
+  it('with many entries are split to fit, without losing or duplicating entries', () => {
     const entries = sampleEntries();
     const parts = messageCodec.encodeEntries(entries, 1500);
     expect(parts.length).toBeGreaterThan(2);
@@ -162,10 +162,10 @@ describe('messages', () => {
   });
 });
 
-describe('orders', () => {
+describe('operator commands', () => {
   const verify = (bytes: Uint8Array, signature: Uint8Array): boolean => verifyByKey(operator.publicKey, bytes, signature);
 
-  it.each(Object.values(sampleOrders))('of kind $order count only when the operator of this swarm signed them', (order) => {
+  it.each(Object.values(sampleOrders))('of kind $order are valid only if signed by the operator of this swarm', (order) => {
     const signed = signOrder(SWARM, order, operator.sign);
     expect(isSignedOrder(SWARM, signed, verify)).toBe(true);
     expect(isSignedOrder('another-swarm', signed, verify)).toBe(false);

@@ -1,4 +1,4 @@
-// The fields of errors in windows and merges, and the masking of credentials in what a target sent.
+// Tests the fields of errors in windows and merges, and the masking of credentials in response excerpts.
 
 import * as dagCbor from '@ipld/dag-cbor';
 import { describe, expect, it } from 'vitest';
@@ -13,8 +13,8 @@ const ERROR: ErrorCount = { side: 'target', group: 'g', cause: 'timeout', count:
 const encoded = (error: ErrorCount): Uint8Array => encodeWindow(makeWindow({ number: 1, errors: [error] }));
 
 describe('the fields of an error', () => {
-  it.each(['home', 'Übersicht', '首页', ''])('change nothing for a released reader of the example "%s"', (example) => {
-    // Released readers take rows of five values, add up the counts of a cause, and keep the lowest example.
+  it.each(['home', 'Übersicht', '首页', ''])('are backward compatible for the example "%s"', (example) => {
+    // Earlier releases read rows of five values, sum the counts of a cause and keep the lowest example.
     const rows = (dagCbor.decode(encoded({ ...ERROR, example })) as [number, string, string, number, string][][])[5] ?? [];
     expect(rows.map((row) => row.slice(0, -1))).toEqual([
       [0, 'g', 'timeout', 3],
@@ -29,7 +29,7 @@ describe('the fields of an error', () => {
     expect(decodeWindow(encoded({ ...ERROR, fields }))).toMatchObject({ value: { errors: [ERROR] } });
   });
 
-  it('are only those that this release knows', () => {
+  it('exclude unknown keys and invalid values', () => {
     expect(boundedFields({ stage: 'later', address: 7, request: 'home', other: 'x' } as object)).toEqual({ request: 'home' });
   });
 

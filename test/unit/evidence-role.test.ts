@@ -1,4 +1,5 @@
-// Rented machines write to a bucket by a role of their vendor's or not at all: told before they are rented.
+// Cloud instances can write to a bucket only through a role of their provider. A missing role must be reported before
+// they are launched.
 
 import { expect, it } from 'vitest';
 import type { Cloud, CloudType } from '../../bootstrap/cloud.ts';
@@ -23,7 +24,7 @@ const places = ['aws:us-east-1', 'aws:us-east-1', 'aws:eu-central-1', 'gce:europ
   return { cloud, region };
 });
 
-it('refuses machines that could have a role, and names vendors that have none', async () => {
+it('rejects instances without a role, and notes providers that do not support roles', async () => {
   const { problems, notes } = await missingRoles(open, places, { artifacts: 's3://bucket/runs' });
   expect(problems).toEqual([NO_ROLE]);
   expect(asked).toEqual(['us-east-1', 'eu-central-1']);
@@ -31,7 +32,7 @@ it('refuses machines that could have a role, and names vendors that have none', 
 });
 
 it.each([[{}], [{ artifacts: 'dir:evidence' }], [{ artifacts: 's3://bucket', image: 'ami-with-credentials' }]])(
-  'asks nothing with %j',
+  'skips the check with %j',
   async (flags) => {
     expect(await missingRoles(open, places, flags)).toEqual({ problems: [], notes: [] });
   },

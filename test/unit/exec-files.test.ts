@@ -1,4 +1,4 @@
-// Which files of a scenario an external program takes along, and which it misses.
+// Tests which files are bundled for an external program, and which are reported as missing.
 
 import { expect, it } from 'vitest';
 import { endpointType } from '../../node/endpoints/exec/index.ts';
@@ -7,7 +7,7 @@ import { filesOf } from '../support/scenarios.ts';
 
 const XML = '<scenario><nop><action><exec play_pcap_audio="media/a.pcap"/></action></nop></scenario>';
 
-it('takes along what command, settings and environment name, and what a SIPp scenario among them plays', () => {
+it('bundles the files named in command, settings and environment, and the media of a SIPp scenario', () => {
   const options = optionsShape.parse({
     command: ['python3', './run.py', '--config=./config.ini', '--log=./new.log', './missing.py'],
     settings: {
@@ -28,12 +28,12 @@ it('takes along what command, settings and environment name, and what a SIPp sce
   };
   const problems = endpointType.check?.(options, { ...files, fileExists, commandExists: () => true }) ?? [];
   expect(problems.map(({ key, message }) => [key, message])).toEqual([
-    ['command[4]', 'there is no file ./missing.py'],
-    ['settings.data', 'there is no file ./extras/sim/data'],
-    ['settings.scenario', './calls/call.xml plays media/a.pcap, which is not there'],
+    ['command[4]', 'file ./missing.py does not exist'],
+    ['settings.data', 'file ./extras/sim/data does not exist'],
+    ['settings.scenario', './calls/call.xml plays media/a.pcap, which does not exist'],
   ]);
   expect(endpointType.remarks?.(options, {}, files).map(({ key, message }) => [key, message])).toEqual([
-    ['settings.lists[0].path', 'there is no file ./missing.txt, so it is not copied to the nodes'],
+    ['settings.lists[0].path', 'file ./missing.txt does not exist, so it is not copied to the nodes'],
   ]);
   expect(asked).toEqual(expect.arrayContaining(['./run.py', './config.ini', './calls/call.xml', 'calls/media/a.pcap', './key.pem']));
 });

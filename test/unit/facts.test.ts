@@ -1,4 +1,4 @@
-// Single rules of the fold that the properties cover only in passing.
+// Tests individual rules for deriving facts from the log that the property tests cover only indirectly.
 
 import { describe, expect, it } from 'vitest';
 import { hasLeft } from '../../node/core/leader.ts';
@@ -6,7 +6,7 @@ import { createOne } from '../support/one-node.ts';
 import { createScribe, factsOf } from '../support/scribe.ts';
 
 describe('facts', () => {
-  it('let a node that gave its shards back have them again when it returns, and nobody else', () => {
+  it('clear the released shards of a node when it rejoins, but not those of other nodes', () => {
     const scribe = createScribe();
     const claims = [{ shard: 3, epoch: 1 }];
     for (const node of ['a', 'b']) {
@@ -24,10 +24,10 @@ describe('facts', () => {
     expect(['a', 'b'].map((node) => hasLeft(state, node))).toEqual([false, true]);
   });
 
-  it('ignore and count orders that the operator did not sign, or that pose as another kind', () => {
+  it('ignore and count commands that are unsigned or stored under the wrong entry kind', () => {
     const scribe = createScribe();
     const manifest = scribe.manifest('a');
-    if (manifest.kind !== 'manifest') throw new Error('a manifest');
+    if (manifest.kind !== 'manifest') throw new Error('expected a manifest');
     scribe.write('a', 'stop', manifest.body);
     scribe.write('a', 'manifest', { ...manifest.body, signature: new Uint8Array([0]) });
     const facts = factsOf(scribe.entries);

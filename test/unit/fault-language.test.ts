@@ -1,5 +1,5 @@
-// Faults before anything is broken: what a scenario's words become, what bad ones are told, what the files of hosts answer,
-// and which wishes by hand become orders.
+// Tests fault configuration before anything is injected: parsing and validating the fault schedule, planning it against
+// scout files, and building commands for manual faults.
 
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -32,12 +32,12 @@ function taken<T>(result: Result<T>): T {
   return result.value;
 }
 
-describe('the timetable', () => {
-  it('is not there, and so not in the hash of a plan, when nothing of it is used', () => {
+describe('the fault schedule', () => {
+  it('is omitted, and so does not affect the plan hash, when no faults are configured', () => {
     expect(taken(parse('faults:\nthresholds: { "host_cpu{any:label}": max<0.8 }'))).not.toHaveProperty('timetable');
   });
 
-  it('has times, hosts and searches, and the options as they were written', () => {
+  it('contains the times, hosts, searches and unmodified options', () => {
     const { timetable } = taken(
       parse(`${STEADY}scouts: 2
 faults:
@@ -57,33 +57,33 @@ thresholds: { 'fault_recovery{fault:store}': max<120s }`),
     expect(JSON.parse(JSON.stringify(timetable))).toStrictEqual(timetable);
   });
 
-  it('is the same of a list', () => {
+  it('is the same for a list as for a map', () => {
     expect(taken(parse('faults: [{ name: a, at: 1m, cut: 1% }]'))).toEqual(taken(parse('faults: { a: { at: 1m, cut: 1% } }')));
   });
 
   it.each([
     ['at: 1m, dependancy: redis', 'did you mean dependency?'],
-    ['at: 1m', 'does not say what is broken'],
-    ['at: 1m, cut: 1%, dns: silent', 'this fault is cut already'],
-    ['at: 1m, cut: 1%, duration: 1s', 'here it is for'],
-    ['at: 1m, cut: 1%, for: 1s', 'cut happens once'],
-    ['at: 1m, dependency: redis', 'dependency needs a length'],
+    ['at: 1m', 'has no fault type'],
+    ['at: 1m, cut: 1%, dns: silent', 'this fault already has the type cut'],
+    ['at: 1m, cut: 1%, duration: 1s', 'use for instead'],
+    ['at: 1m, cut: 1%, for: 1s', 'cut is instantaneous'],
+    ['at: 1m, dependency: redis', 'dependency needs a duration'],
     ['at: 1m, for: 1s, dependency: ', 'needs a value'],
-    ['at: 1m, cut: { groups: webb }', "no group 'webb'"],
+    ['at: 1m, cut: { groups: webb }', "unknown group 'webb'"],
     ['at: 1m, cut: 1%, pick: 0%', 'more than 0%'],
     ['at: 1m, for: 1s, blip: { between: [a, b] }, pick: one', 'selects its own targets'],
     ['at: 1m, cut: 30', 'as a percentage'],
-    ['cut: 1%', 'has no time'],
+    ['cut: 1%', 'has no start time'],
     ['at: 1m, after: first, cut: 1%', 'contradicts at'],
     ['after: frist, cut: 1%', 'did you mean first?'],
-    ['after: 5m, cut: 1%', 'a time is written at: 5m'],
+    ['after: 5m, cut: 1%', 'for a time, use at: 5m'],
     ['at: 10m, cut: 1%', 'begins at 10m, but the load ends at 10m'],
     ['after: first, wait: 1m, for: 4m, dns: silent', 'ends at 11m or later'],
     ['at: 4m, for: 1m, dns: silent, search: { for: 4m }', 'its last round ends at 11m'],
     ['at: 1m, for: 1m, dns: silent, search: { for: 1m }', 'must be longer than 1m'],
-    ['at: 1m, cut: 1%, search: { pick: all }', 'larger than what the fault starts with'],
+    ['at: 1m, cut: 1%, search: { pick: all }', "larger than the fault's initial pick"],
     ['at: 1m, for: 20s, lose-coordinator: true', 'onCoordinatorLoss: reelect'],
-  ])('refuses { %s }', (fault, told) => {
+  ])('rejects { %s }', (fault, told) => {
     const lines = complaints(parse(`${STEADY}faults:\n  first: { at: 5m, for: 1m, dns: silent }\n  it: { ${fault} }`));
     expect(lines).toEqual([expect.stringContaining(told)]);
     expect(lines[0]).toMatch(/^s\.yaml:6:/);
@@ -94,17 +94,17 @@ thresholds: { 'fault_recovery{fault:store}': max<120s }`),
       'faults: { a: { after: b, cut: 1% }, b: { after: a, cut: 1% }, c: { after: a, cut: 1% } }',
       ['a after b after a', 'b after a after b'],
     ],
-    ['faults: [{ name: a, at: 1m, cut: 1% }, { name: a, at: 1m, cut: 1% }, 7]', ['two faults are called a', 'must be a map']],
+    ['faults: [{ name: a, at: 1m, cut: 1% }, { name: a, at: 1m, cut: 1% }, 7]', ['two faults are named a', 'must be a map']],
     ['faults: { a: { at: 1m, for: 1s, dns: silent, search: { for: 9s } } }', ['add steady:']],
-    ["faults: { gone: { cut: 1% } }\nthresholds: { 'fault_recovery{fault:gnoe}': max<1s }", ['did you mean gone?', 'has no time']],
+    ["faults: { gone: { cut: 1% } }\nthresholds: { 'fault_recovery{fault:gnoe}': max<1s }", ['did you mean gone?', 'has no start time']],
     ['steady: { fault_recovery: max<1s, host_cpus: max<1 }', ['only at the end of the run', 'did you mean host_cpu?']],
-    ['thresholds: { fault_errors: { threshold: count<1, abortOnFail: true } }', ['leave abortOnFail out']],
-  ])('tells all at once of %s', (text, told) => {
+    ['thresholds: { fault_errors: { threshold: count<1, abortOnFail: true } }', ['remove abortOnFail']],
+  ])('reports all problems in %s', (text, told) => {
     expect(complaints(parse(text))).toEqual(told.map((part) => expect.stringContaining(part)));
   });
 });
 
-describe('the files of hosts', () => {
+describe('scout files', () => {
   const host = (path: string, text: string): KnownHost => ({ path, file: taken(parseScoutFile(text, path)) });
   const api = readFileSync(fileURLToPath(new URL('../../scenarios/scouts/api.yaml', import.meta.url)), 'utf8');
   const hosts = [host('api.yaml', api), host('watching.yaml', 'labels: { role: media, host: m1 }')];
@@ -113,7 +113,7 @@ describe('the files of hosts', () => {
     return planFaults(taken(parse(text)).timetable!, hosts, { text: HEAD + text, file: 's.yaml' });
   };
 
-  it('are shown with their answers; one that allows it is enough for a fault on one host', async () => {
+  it('are listed with their decisions, and one that allows a single-host fault is enough', async () => {
     const { plan, problems } = await planOf('');
     expect(problems).toEqual([]);
     expect(renderFaultPlan(plan).join('\n')).toMatch(
@@ -125,13 +125,13 @@ describe('the files of hosts', () => {
     [['pick: all'], 'watching.yaml: '],
     [['where: { zone: c }'], 'none of these scouts has zone=c'],
     [['where: { host: unnamed }, search: { for: 3m }'], '2m at most'],
-    [['where: { role: api }', 'where: { role: api }, pick: all'], 'during f1, and allow.atOnce is 1'],
-  ])('make a problem of %j', async (faults, told) => {
+    [['where: { role: api }', 'where: { role: api }, pick: all'], 'overlaps with f1, and allow.atOnce is 1'],
+  ])('cause a problem for %j', async (faults, told) => {
     expect((await planOf(...faults)).problems).toMatchObject([{ line: 5, message: expect.stringContaining(told) }]);
   });
 });
 
-describe('by hand', () => {
+describe('manual faults', () => {
   const status = {
     runId: 'r1',
     phase: 'running',
@@ -141,28 +141,28 @@ describe('by hand', () => {
   } as unknown as StatusView;
   const order = (wish: BreakWish, now = status) => breakOrder(now, 'h1', wish, faultTypes);
 
-  it.each([...faultTypes.values()])('$type, as the list shows it, is an order that nodes take', (type) => {
+  it.each([...faultTypes.values()])('the listed example of $type is a valid command', (type) => {
     const given = taken(order({ fault: type.type, options: exampleText(type), for: typeRowOf(type).isMoment ? undefined : '30s' }));
     expect(given).toMatchObject({ fault: { fault: { type: type.type, options: type.example } } });
     expect(given.order === 'fault' && isFaultOrder(given.fault)).toBe(true);
   });
 
-  it("keeps a new fault apart from the scenario's of the same name", () => {
+  it('distinguishes a new fault from a scenario fault with the same name', () => {
     expect(taken(order({ fault: 'cut' }))).toMatchObject({ fault: { fault: 'cut' } });
     expect(taken(order({ fault: 'cut', pick: '2' }))).toMatchObject({ fault: { fault: { name: 'cut-by-hand', pick: { count: 2 } } } });
   });
 
   it.each([
     [{ fault: 'store-gon' }, 'did you mean store-gone?'],
-    [{ fault: 'store-gone', for: '1s' }, 'as the scenario has it'],
+    [{ fault: 'store-gone', for: '1s' }, 'as the scenario defines it'],
     [{ fault: 'dependency', options: 'redis' }, '--for is missing'],
     [{ fault: 'dependency', options: '{ name: ', for: '1s' }, 'the options of dependency'],
     [{ fault: 'dependency', options: 'redis', for: '1s', where: { zone: 'b' } }, 'no scout with zone=b'],
-  ])('refuses %j', (wish, told) => {
+  ])('rejects %j', (wish, told) => {
     expect(complaints(order(wish))).toEqual([expect.stringContaining(told)]);
   });
 
-  it.each([{ phase: 'draining' as const }, { silentMs: 4000 }])('heals, and does not break, with %j', (change) => {
+  it.each([{ phase: 'draining' as const }, { silentMs: 4000 }])('allows healing but not injecting with %j', (change) => {
     const now = { ...status, ...change };
     expect([order({ fault: 'cut' }, now).ok, healOrder(now, 'h2', null).ok, healOrder(now, 'h3', 'other').ok]).toEqual([
       false,

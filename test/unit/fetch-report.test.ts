@@ -32,15 +32,16 @@ const fetchWith = (init: Partial<FetchInit>): Promise<boolean> =>
   fetchReportFiles({ folder: own(), clock: createHandClock(), ask: serve, hasWindows: false, hasArtifactStore: true, ...init });
 const textOf = (name: string): string => readFileSync(own(name), 'utf8');
 
-it('compresses a part with tables that fit its size, not those of an endless stream', async () => {
+it('compresses a part with a zstd window sized to its content', async () => {
   const part = await encodeFilePart(lent(), { file: RUN_FILES.facts, offset: 0 });
-  // After the file's size and zstd's magic number, this flag says that the window is only as large as the content (RFC 8878).
+  // This flag follows the file size and the zstd magic number, and means that the window size equals the content size
+  // (RFC 8878).
   const SINGLE_SEGMENT = 0x20;
   expect(part[8 + 4]! & SINGLE_SEGMENT).toBe(SINGLE_SEGMENT);
 });
 
 describe('a witness', () => {
-  it('fetches the report before the windows, and these with several parts under way', async () => {
+  it('fetches the report first, then the windows with several parts in flight', async () => {
     const files = new Set<string>();
     let [inFlight, inFlightMost] = [0, 0];
     const ask: FetchInit['ask'] = async (request) => {
@@ -58,7 +59,7 @@ describe('a witness', () => {
     expect(readdirSync(own()).sort()).toEqual([RUN_FILES.facts, RUN_FILES.heat, RUN_FILES.timeline, RUN_FILES.windows]);
   });
 
-  it('gives up windows that cannot arrive in time after a few seconds, and keeps the analysis', async () => {
+  it('abandons a stalled download of the windows after a few seconds and keeps the analysis', async () => {
     const clock = createHandClock();
     const stalled = Promise.withResolvers<void>();
     const ask: FetchInit['ask'] = (request) => {
@@ -74,7 +75,7 @@ describe('a witness', () => {
     expect(readdirSync(own()).filter((name) => /analysis|part/.test(name))).toEqual([RUN_FILES.fetchedAnalysis]);
   });
 
-  it('asks again for a part that was lost', async () => {
+  it('requests a lost part again', async () => {
     const clock = { nowMs: () => 0, after: (_ms: number, callback: () => void) => clearImmediate.bind(null, setImmediate(callback)) };
     const ask = vi.fn(serve).mockResolvedValueOnce(null);
     expect(await fetchWith({ clock, ask })).toBe(true);
@@ -82,12 +83,12 @@ describe('a witness', () => {
     expect(textOf(RUN_FILES.facts)).toBe('"facts"');
   });
 
-  it('that has counted all windows itself fetches none', async () => {
+  it('does not fetch windows if it already has all of them', async () => {
     expect(await fetchWith({ hasWindows: true })).toBe(true);
     expect([RUN_FILES.windows, RUN_FILES.timeline, RUN_FILES.heat].map(textOf)).toEqual(['own', '"timeline"', '"heat"']);
   });
 
-  it('refuses bytes that are no part', async () => {
+  it('rejects bytes that are not a valid part', async () => {
     expect(await decodeFilePart(randomBytes(100))).toBeNull();
     expect(await decodeFilePart(new Uint8Array())).toBeNull();
   });
@@ -95,11 +96,11 @@ describe('a witness', () => {
 
 describe('a coordinator', () => {
   it.each(['{"file":"operator.key","offset":0}', '{"file":"../facts.json","offset":0}', '{"file":"facts.json","offset":-1}', 'null', '{'])(
-    'hands out nothing for %s',
+    'rejects the request %s',
     (text) => expect(parseFileRequest(text)).toBeNull(),
   );
 
-  it('stays while a witness is connected and asks, and leaves when it has gone', async () => {
+  it('stays while a connected witness sends requests, and exits when it disconnects', async () => {
     const clock = createHandClock();
     const lender = new Lender(clock);
     let peers = ['witness'];

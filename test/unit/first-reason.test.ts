@@ -1,5 +1,5 @@
-// The sentence and hint that close a summary. The errors here have no fields and the wording of earlier releases, as
-// stored runs do; integration/error-examples.test.ts takes errors from today's clients.
+// Tests the reason and hint at the end of a summary. These errors have no fields and use the wording of earlier
+// releases, as in stored runs; integration/error-examples.test.ts covers the errors of current clients.
 
 import { describe, expect, it } from 'vitest';
 import { networkDetail } from '../../node/base/network-cause.ts';
@@ -19,7 +19,7 @@ const REFUSED = {
   example: 'home at 127.0.0.1:8099: connect ECONNREFUSED',
 } as const;
 
-/** The sample with this reason, and requests of which so many of 119 failed by `error`. */
+/** Returns the sample summary with this reason and error. With `isSilent`, every request failed. */
 function failed(reason: Reason, isSilent: boolean, error: Summary['errors']['causes'][number] = REFUSED): Summary {
   const row = { name: 'home', type: 'http', group: null, ratePerS: 1, p50: null, p95: null, p99: null, max: null };
   return {
@@ -32,17 +32,17 @@ function failed(reason: Reason, isSilent: boolean, error: Summary['errors']['cau
 const NOT_MET: Reason = { code: 'threshold-failed', level: 'fail', message: '1 of 2 thresholds not met: http_req_duration p(95)<300' };
 
 describe('the first reason', () => {
-  it('is that nothing answered, before any threshold', () => {
+  it('is the lack of any response, ahead of thresholds', () => {
     const { text, remedy } = firstReason(failed(NOT_MET, true));
     expect(text).toBe('no response from 127.0.0.1:8099: connection refused, 119 of 119 errors');
     expect(remedy).toContain('start the service');
   });
 
-  it('is the threshold when most was answered', () => {
+  it('is the threshold when most requests got a response', () => {
     expect(firstReason(failed(NOT_MET, false))).toEqual({ text: NOT_MET.message, remedy: null });
   });
 
-  it('is that all is well when it is, with what is remarkable all the same', () => {
+  it('of a passing run includes its warnings', () => {
     const remark = 'checks failed, but no threshold covers them (viewers)';
     expect(firstReason(sample)).toEqual({ text: `all thresholds are met; 0.20 % of the ${remark}`, remedy: null });
     const { thresholds, ...facts } = sampleFacts();
@@ -50,7 +50,7 @@ describe('the first reason', () => {
     expect(summarize(sampleAggregate(), { ...facts, thresholds: judged }).verdict.reasons.map(({ code }) => code)).not.toContain('remarks');
   });
 
-  it('of who never got in is the refused login, though others failed more often', () => {
+  it('of endpoints that never joined is the rejected login, even if other errors are more frequent', () => {
     const login = { ...REFUSED, cause: 'status-401', count: 2, example: 'log in answered 401' };
     const later = { ...REFUSED, cause: 'status-404', count: 6, example: 'order answered 404' };
     expect(keptOutBy([later, login])).toBe(login);
@@ -64,7 +64,7 @@ describe('the first reason', () => {
   it.each<[string, Reason['code'], Partial<Summary['errors']['causes'][number]>[], boolean, string, string]>([
     ['a service hangs', 'threshold-failed', [HUNG], true, 'no response from 127.0.0.1:8099: request timed out, 119 of 119 errors', 'hung'],
     [
-      'a few gave up in another way',
+      'a few requests failed differently',
       'threshold-failed',
       [HUNG, { ...HUNG, cause: 'unanswered', count: 2 }],
       true,
@@ -72,7 +72,7 @@ describe('the first reason', () => {
       'hung',
     ],
     [
-      'some were answered, and with an error',
+      'some requests got an error response',
       'threshold-failed',
       [HUNG, BROKEN],
       true,
@@ -80,7 +80,7 @@ describe('the first reason', () => {
       'fewer endpoints',
     ],
     [
-      'two groups have a dead host each',
+      'two groups each have a dead host',
       'threshold-failed',
       [REFUSED, { ...REFUSED, group: 'h', count: 50, example: 'login at 127.0.0.1:8100: connect ECONNREFUSED' }],
       true,
@@ -96,14 +96,14 @@ describe('the first reason', () => {
       'start the service',
     ],
     [
-      'the service broke',
+      'the service returns errors',
       'stopped-answering',
       [BROKEN],
       false,
       'the target stopped serving group g after 9 s (119 failed): status 500, 50 of 50 errors',
       'log',
     ],
-  ])('says what the target did: %s', (_name, code, errors, isSilent, text, remedy) => {
+  ])('describes the failure of the target: %s', (_name, code, errors, isSilent, text, remedy) => {
     const message = 'the target stopped serving group g after 9 s (119 failed)';
     const causes = errors.map((error) => ({ ...REFUSED, ...error }));
     const targetTotal = causes.reduce((sum, { count }) => sum + count, 0);
@@ -112,7 +112,7 @@ describe('the first reason', () => {
     expect(told).toEqual({ text, remedy: expect.stringContaining(remedy) });
   });
 
-  it('does not put on one place what other requests met elsewhere', () => {
+  it('does not attribute the errors of several requests to one address', () => {
     const summary = failed(NOT_MET, true);
     const [row] = summary.requests?.rows ?? [];
     const rows = row === undefined ? [] : [row, { ...row, name: 'other' }].map((each) => ({ ...each, count: 60, failed: 60 }));
@@ -127,13 +127,13 @@ describe('the first reason', () => {
     ['tainted', 'burst', 'ramp the load'],
     ['load-missing', 'node-lost', '`lose-node` fault'],
     ['tainted', undefined, '--summary-mode full'],
-  ] as const)('advises on %s by the cause %s', (code, cause, advice) => {
+  ] as const)('gives a hint for %s with the cause %s', (code, cause, advice) => {
     const { remedy } = firstReason(failed({ code, level: 'taint', message: '', ...(cause && { cause }) }, false));
     expect(remedy).toContain(advice);
     expect(remedy?.includes('more nodes')).toBe(cause === 'saturated');
   });
 
-  it('asks for more nodes where they were too few, and not where a type is missing', () => {
+  it('suggests more nodes for missing capacity, but not for a missing type', () => {
     const unplaceable = (message: string): Reason => ({ code: 'unplaceable', level: 'fail', message });
     expect(firstReason(failed(unplaceable('needs 445 millicores'), true)).remedy).toContain('more nodes');
     expect(firstReason(failed(unplaceable('no node has type sipp'), true)).remedy).toBeNull();
@@ -141,7 +141,7 @@ describe('the first reason', () => {
     expect(firstReason(failed({ ...unplaceable('no type millicores'), cause: 'constraints' }, true)).remedy).toBeNull();
   });
 
-  it('stands in the last lines with the verdict and the report, whole where there is no terminal', () => {
+  it('is printed between the verdict and the report path, untruncated without a terminal', () => {
     const example = `home at ${'very-'.repeat(20)}long.example: self-signed certificate`;
     const summary = failed(NOT_MET, true, { ...REFUSED, cause: 'tls', example });
     const lines = renderSummary(summary, { color: false, columns: 80, isEndless: true });
@@ -154,7 +154,7 @@ describe('the first reason', () => {
   });
 });
 
-describe('a cause in words', () => {
+describe('the description of a cause', () => {
   it.each([
     ['dns', 'home at shop.example: getaddrinfo ENOTFOUND shop.example', 'the host name does not resolve', 'spelling'],
     ['timeout', 'home at shop.example: no answer within 5000 ms', 'request timed out', 'fewer endpoints'],
@@ -196,17 +196,17 @@ describe('a cause in words', () => {
     ['redirect-refused', "a redirect led to a host that is not among the run's targets"],
     ['closed-1006', 'connection lost'],
     ['join-timeout', 'join timeout'],
-  ])('%s: something came back', (cause, text) => {
+  ])('%s: the target responded', (cause, text) => {
     expect(troubleOf({ cause, example: '' })).toMatchObject({ isSilence: false, text });
   });
 
-  it('of the generator', () => {
+  it('on the generator side', () => {
     const texts = [generatorText({ cause: 'worker-died', count: 12 }), generatorText({ cause: 'cannot-render', count: 1 })];
     expect(texts).toEqual(['a worker process died with 12 endpoints', 'a variable in `${...}` had no value, once']);
   });
 });
 
-it("an error's example says nothing twice, leaves Node's own advice out, and is never empty", () => {
+it('an error example omits the repeated address and the advice of Node, and is never empty', () => {
   const place = '127.0.0.1:8099';
   expect(networkDetail({ message: `connect ECONNREFUSED ${place}` }, place)).toBe('connect ECONNREFUSED');
   const advised = 'self-signed certificate; if the root CA is installed locally, try running Node.js with --use-system-ca';
@@ -217,6 +217,6 @@ it("an error's example says nothing twice, leaves Node's own advice out, and is 
 it.each([
   ['register-timeout', 'GRQ at [::1]:1720: no answer of the gatekeeper', 'UDP'],
   ['connect-refused', '[::1]:1720: ECONNREFUSED; called 8000', 'port'],
-])('%s of H.323 says where, and what to look at', (cause, example, remedy) => {
+])('%s in H.323 has an address and a hint', (cause, example, remedy) => {
   expect(troubleOf({ cause, example })).toMatchObject({ place: '[::1]:1720', deadRemedy: expect.stringContaining(remedy) });
 });

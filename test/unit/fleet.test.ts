@@ -1,5 +1,6 @@
-// Machines of several vendors as one fleet: nothing is asked for before everything is valid and written down, too few
-// are rolled back, and a launcher that dies at any call leaves a record from which everything can be ended.
+// Tests a fleet of instances from several providers. Nothing is launched until all requests are valid and journaled, a
+// fleet that is too small is rolled back, and a launcher that dies at any call leaves a record from which everything
+// can be terminated.
 
 import { describe, expect, it } from 'vitest';
 import type { LaunchOrder } from '../../bootstrap/cloud.ts';
@@ -58,7 +59,7 @@ function bench(init: Partial<MemoryCloudInit> = {}, second: Partial<MemoryCloudI
 }
 
 describe('a fleet', () => {
-  it('is launched over all vendors and written down', async () => {
+  it('is launched on all providers and journaled', async () => {
     const { one, two, records, ...components } = bench();
     const launched = await launchFleet(components, parts, 5, forever);
     expect(launched).toMatchObject({ ok: true, value: { refusals: [] } });
@@ -69,14 +70,14 @@ describe('a fleet', () => {
     ]);
   });
 
-  it('asks nobody when one part is invalid', async () => {
+  it('launches nothing if one part is invalid', async () => {
     const { one, two, records, ...components } = bench({}, { invalid: true });
     const launched = await launchFleet(components, parts, 5, forever);
     expect(launched).toMatchObject({ ok: false, problems: [{ code: 'QUILT_CLOUD_REGION' }] });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
-  it('refuses a run id that has machines already', async () => {
+  it('rejects a run ID that already has instances', async () => {
     const { one, two: _two, records: _records, ...components } = bench();
     await launchFleet(components, parts, 5, forever);
     const again = await launchFleet(components, parts, 5, forever);
@@ -84,21 +85,21 @@ describe('a fleet', () => {
     expect(one.machines.size).toBe(3);
   });
 
-  it('is rolled back when it does not suffice, also machines that are listed late', async () => {
+  it('is rolled back if it is too small, including instances that are listed late', async () => {
     const { one, two, records, ...components } = bench({ lagLooks: 2 }, { capacity: 1, lagLooks: 2 });
     const launched = await launchFleet(components, parts, 5, forever);
     expect(launched).toMatchObject({ ok: false, problems: [{ code: 'QUILT_LAUNCH_SHORT' }, { code: 'QUILT_CLOUD_CAPACITY' }] });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
-  it('goes on with fewer when that is allowed, and says why they are fewer', async () => {
+  it('continues with fewer instances if allowed, and reports why', async () => {
     const { two, ...components } = bench({}, { capacity: 1 });
     const launched = await launchFleet(components, parts, 4, forever);
     expect(launched).toMatchObject({ ok: true, value: { refusals: [{ cause: 'capacity' }] } });
     expect(two.machines.size).toBe(1);
   });
 
-  it('is launched in two stages with one record, which names no machines while the second is ordered', async () => {
+  it('is launched in two stages with one record, which lists no instances during the second stage', async () => {
     const { one, two, records, ...components } = bench();
     await launchFleet(components, parts.slice(0, 1), 3, forever);
     const earlier = records.get('r1') as FleetRecord;
@@ -116,9 +117,9 @@ describe('a fleet', () => {
 
   it.each([
     ['is invalid', { invalid: true }, {}, 'no such region'],
-    ['is short', { capacity: 0 }, {}, 'got 0 machines and needs 1'],
-    ['cannot generate the load', {}, { misfit: () => 'they do not suffice' }, 'got 2 machines and they do not suffice'],
-  ])('ends its first stage too when the second %s', async (_name, init, options, words) => {
+    ['is too small', { capacity: 0 }, {}, 'got 0 instances but needs 1'],
+    ['cannot generate the load', {}, { misfit: () => 'they do not suffice' }, 'got 2 instances but they do not suffice'],
+  ])('also terminates the first stage if the second %s', async (_name, init, options, words) => {
     const { one, two, records, ...components } = bench({}, init);
     await launchFleet(components, parts.slice(0, 1), 3, forever);
     const launched = await launchFleet(components, parts.slice(1), 1, forever, { ...options, earlier: records.get('r1') });
@@ -126,7 +127,7 @@ describe('a fleet', () => {
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
-  it('is not launched when it cannot be written down', async () => {
+  it('is not launched if the journal cannot be written', async () => {
     const { one, two, records: _records, ...components } = bench();
     const journal = {
       write: () => {
@@ -138,7 +139,7 @@ describe('a fleet', () => {
     expect([one.machines.size, two.machines.size]).toEqual([0, 0]);
   });
 
-  it('waits for machines that end by themselves, and says when they do not', async () => {
+  it('waits for instances to terminate themselves, and reports if they do not', async () => {
     const { one, two, records, ...components } = bench();
     await launchFleet(components, parts, 5, forever);
     const record = records.get('r1') as FleetRecord;
@@ -153,13 +154,13 @@ describe('a fleet', () => {
     expect(looks).toBe(2);
   });
 
-  it('is ended by the ids that the launch got, though nothing is listed for longer than three looks', async () => {
+  it('is terminated by the launched IDs even if listing lags by more than three polls', async () => {
     const { one, two, records, ...components } = bench({ lagLooks: 9 }, { capacity: 1, lagLooks: 9 });
     expect(await launchFleet(components, parts, 5, forever)).toMatchObject({ ok: false, problems: [{ code: 'QUILT_LAUNCH_SHORT' }, {}] });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
   });
 
-  it('is looked for as long as vendors list late when nobody knows what was launched', async () => {
+  it('is polled for the maximum listing delay if the launch response was lost', async () => {
     const { one, two, records, ...components } = bench({ lagLooks: 12 });
     const lost = {
       ...one,
@@ -172,19 +173,19 @@ describe('a fleet', () => {
     expect(launched).toMatchObject({ ok: false });
     expect([one.machines.size, two.machines.size, records.size]).toEqual([0, 0, 0]);
     expect(components.wallNowMs()).toBeGreaterThanOrEqual(LISTED_MS_MAX);
-    expect(components.said.join('\n')).toMatch(/^one here: still ending run r1: .* for \d more minutes$/m);
+    expect(components.said.join('\n')).toMatch(/^one here: still terminating run r1: .* for \d more minutes$/m);
   });
 
   it.each([
     ['credentials', 30_000, 0],
     ['vendor', END_MS_MAX + 10_000, 15],
-  ] as const)('that cannot be ended for %s is given up in time, with words on the way', async (cause, msMax, wordsMin) => {
+  ] as const)('that cannot be terminated (cause %s) is abandoned in time, with progress messages', async (cause, msMax, wordsMin) => {
     const { one, records, ...components } = bench();
     await launchFleet(components, parts, 5, forever);
     const stuck: MemoryCloud = {
       ...one,
       async terminate(_filter, _ids, untilWallMs = Number.POSITIVE_INFINITY) {
-        // As a vendor whose machines take an hour to go.
+        // Simulates a provider whose instances take an hour to terminate.
         if (cause === 'vendor') await components.sleep(Math.min(3_600_000, untilWallMs - components.wallNowMs()));
         return { ended: [], refusals: [{ code: 'QUILT_CLOUD_STUCK', message: 'it stays', cause }] };
       },
@@ -199,7 +200,7 @@ describe('a fleet', () => {
     expect(components.said.length).toBeGreaterThanOrEqual(wordsMin);
   });
 
-  it('is recorded with the accounts that pay for it, and with its machines', async () => {
+  it('is recorded with its accounts and instances', async () => {
     const { records, ...components } = bench({ account: '111' }, {});
     await launchFleet(components, parts, 5, forever);
     expect(records.get('r1')).toMatchObject({
@@ -211,7 +212,7 @@ describe('a fleet', () => {
     });
   });
 
-  it('keeps its record while a vendor does not answer', async () => {
+  it('keeps its record while a provider does not respond', async () => {
     const { one, records, ...components } = bench();
     await launchFleet(components, parts, 5, forever);
     const deaf: MemoryCloud = { ...one, list: async () => ({ ok: false, problems: [{ code: 'QUILT_CLOUD_DOWN', message: 'no answer' }] }) };
@@ -222,7 +223,7 @@ describe('a fleet', () => {
   });
 });
 
-/** The launcher's whole life, killed at call `at`; answers how many calls a life has that is not killed. */
+/** Runs a launcher that is killed at call `at`, then reaps its fleet. Returns the number of calls made and what is left. */
 async function liveAndReap(at: number, when: 'before' | 'after'): Promise<{ calls: number; left: number; isForgotten: boolean }> {
   const killer = new CallKiller(at, when);
   const { one, two, records, ...components } = bench({ killer, lagLooks: 5 });
@@ -232,7 +233,7 @@ async function liveAndReap(at: number, when: 'before' | 'after'): Promise<{ call
   await life.catch((error: unknown) => {
     if (!(error instanceof Killed)) throw error;
   });
-  // Only then another process starts, with nothing but what was on disk.
+  // A new process starts with only the journal.
   for (const cloud of [one, two]) cloud.revive();
   const record = records.get('r1');
   if (record !== undefined) await endFleet(components, record);
@@ -240,7 +241,7 @@ async function liveAndReap(at: number, when: 'before' | 'after'): Promise<{ call
 }
 
 describe('a launcher that dies', () => {
-  it('at any call leaves nothing that its record does not find', async () => {
+  it('at any call leaves nothing that cannot be found from its record', async () => {
     const { calls, left } = await liveAndReap(Number.POSITIVE_INFINITY, 'before');
     expect(left).toBe(0);
     expect(calls).toBeGreaterThan(12);
@@ -251,7 +252,7 @@ describe('a launcher that dies', () => {
     }
   });
 
-  it('by a signal in the middle ends what it had launched', async () => {
+  it('from a signal during the launch terminates what it had launched', async () => {
     const { one, two, records, ...components } = bench();
     const controller = new AbortController();
     const write = components.journal.write;
@@ -269,7 +270,7 @@ describe('a launcher that dies', () => {
 });
 
 describe('--on', () => {
-  it('reads zones, types and markets in the order of preference', () => {
+  it('parses zones, types and markets in order of preference', () => {
     expect(parseLaunchRequest('aws:us-east-1/us-east-1a,us-east-1b:c7i.large,c6i.large=10@spot+')).toEqual({
       ok: true,
       value: {
@@ -286,23 +287,23 @@ describe('--on', () => {
 
   it.each([
     ['aws', 'NAME:REGION:TYPE=COUNT'],
-    ['aws:us-east-1:c7i.large=0', '0 machines'],
-    ['aws:us-east-1:c7i.large=5000', '5000 machines'],
+    ['aws:us-east-1:c7i.large=0', '0 instances'],
+    ['aws:us-east-1:c7i.large=5000', '5000 instances'],
     ['aws:us-east-1:c7i.large=ten', 'NAME:REGION:TYPE=COUNT'],
-    ['aws:us-east-1:c7i.large=1@cheap', "'@cheap' is no market"],
-    ['aws:us east:c7i.large=1', "'us east' is no name"],
-    ['aws:a/b/c:t=1', "'c' is no name"],
-  ])('refuses %s', (text, reason) => {
+    ['aws:us-east-1:c7i.large=1@cheap', "'@cheap' is not a valid market"],
+    ['aws:us east:c7i.large=1', "'us east' is not a valid region, zone or instance type"],
+    ['aws:a/b/c:t=1', "'c' is not a valid region, zone or instance type"],
+  ])('rejects %s', (text, reason) => {
     const parsed = parseLaunchRequest(text);
     expect(parsed.ok ? '' : parsed.problems[0]?.message).toContain(reason);
   });
 
-  it('shows every mistake at once', () => {
+  it('reports all errors together', () => {
     const parsed = parseLaunchRequests(['aws:e:t=4000', 'aws:e:t=4000', 'nothing', 'gce:e:t=4000']);
     expect(parsed.ok ? [] : parsed.problems.map(({ message }) => message)).toMatchObject([
       expect.stringContaining('twice'),
       expect.stringContaining('nothing'),
-      expect.stringContaining('12000 machines'),
+      expect.stringContaining('12000 instances'),
     ]);
     expect(parseLaunchRequests([])).toMatchObject({ ok: false, problems: [{ message: expect.stringContaining('--on') }] });
   });

@@ -1,5 +1,5 @@
-// G.711 against the decoder output values of the Recommendation (tables 1 and 2, there in 13 and 14 bits), and what
-// must hold for every code and sample.
+// Tests G.711 against the decoder output values in tables 1 and 2 of the Recommendation (13 and 14 bits), and checks
+// invariants for every code and sample.
 
 import { describe, expect, it } from 'vitest';
 import { decodeG711, encodeG711, type G711Law } from '../../node/wire/g711.ts';
@@ -40,12 +40,12 @@ describe('tables', () => {
 });
 
 describe.each(['PCMU', 'PCMA'] as const)('%s', (law) => {
-  it('gives every code back, but for the second zero of mu-law', () => {
+  it('round-trips every code except the negative zero of mu-law', () => {
     const again = encodeG711(law, decodeG711(law, allBytes));
     expect([...again].filter((byte, index) => byte !== index)).toEqual(law === 'PCMU' ? [0xff] : []);
   });
 
-  it('decodes to within half a step of every sample that it does not clip, and never turns the order round', () => {
+  it('is monotonic and accurate to half a step for every unclipped sample', () => {
     const values = [...new Set(decodeG711(law, allBytes))].sort((a, b) => a - b);
     const samples = Int16Array.from({ length: 2 * 32_124 + 1 }, (_, index) => index - 32_124);
     const decoded = decodeG711(law, encodeG711(law, samples));
@@ -58,7 +58,7 @@ describe.each(['PCMU', 'PCMA'] as const)('%s', (law) => {
     expect(samples.filter(isWrong)).toEqual(new Int16Array(0));
   });
 
-  it('clips the loudest', () => {
+  it('clips the loudest samples', () => {
     expect([decode(law, encode(law, 32_767)), decode(law, encode(law, -32_768))]).toEqual(
       law === 'PCMU' ? [32_124, -32_124] : [32_256, -32_256],
     );

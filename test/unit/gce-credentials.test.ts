@@ -1,5 +1,5 @@
-// How the GCE cloud comes by its tokens: every kind of login that Google's tools write, over the fake's own addresses.
-// No message may show what is in a login file.
+// Tests how the GCE provider obtains access tokens from every kind of credential file that Google's tools write, using
+// the mock's endpoints. No message may reveal the content of a credential file.
 
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -33,9 +33,9 @@ describe('credentials', () => {
     'person as a service account',
     'workload',
     'workload as a service account',
-  ])('may be those of a %s', async (name) => {
+  ])('can be those of a %s', async (name) => {
     google.login(name);
-    // Nothing else names a project in this one.
+    // These credentials do not name a project.
     if (name === 'workload') google.environment.GOOGLE_CLOUD_PROJECT = PROJECT;
     const cloud = await open();
     await list(cloud);
@@ -47,7 +47,7 @@ describe('credentials', () => {
     expect((await cloud.launch(gceOrder(), never)).instances.length).toBe(3);
   });
 
-  it('are found where gcloud keeps the login of a person, who names the project', async () => {
+  it('are found in the application default credentials of gcloud, which name the project', async () => {
     const path = google.login('person');
     google.environment.GOOGLE_APPLICATION_CREDENTIALS = undefined;
     google.environment.HOME = dirname(path);
@@ -57,13 +57,13 @@ describe('credentials', () => {
     expect((await launch()).instances.length).toBe(3);
   });
 
-  it('are taken from the metadata server where there is no key file', async () => {
+  it('are taken from the metadata server if there is no key file', async () => {
     google.environment.GOOGLE_APPLICATION_CREDENTIALS = undefined;
     google.environment.GCE_METADATA_HOST = new URL(google.url).host;
     expect((await launch()).instances.length).toBe(3);
   });
 
-  it('are renewed before they end', async () => {
+  it('are renewed before they expire', async () => {
     const cloud = await open();
     await list(cloud);
     google.project.advance(3_500_000);
@@ -73,7 +73,7 @@ describe('credentials', () => {
     expect(google.tokensGiven).toBe(2);
   });
 
-  it('are renewed when Google takes them back, once', async () => {
+  it('are renewed once when Google revokes them', async () => {
     const cloud = await open();
     await list(cloud);
     google.endTokens();
@@ -84,7 +84,7 @@ describe('credentials', () => {
   });
 
   it.each<LoginName | 'metadata server'>(['person as a service account', 'metadata server'])(
-    'whose exchange has a bad moment are asked for again: %s',
+    'are requested again after a transient failure: %s',
     async (name) => {
       if (name !== 'metadata server') google.login(name);
       else Object.assign(google.environment, { GOOGLE_APPLICATION_CREDENTIALS: undefined, GCE_METADATA_HOST: new URL(google.url).host });
@@ -95,7 +95,7 @@ describe('credentials', () => {
     },
   );
 
-  it('that cannot be had for long are a refusal that names the network', async () => {
+  it('that stay unavailable cause an error with a network hint', async () => {
     google.login('person as a service account');
     google.failTokens(1_000);
     const listed = await (await open()).list(filter);
@@ -103,7 +103,7 @@ describe('credentials', () => {
     expect(google.sleptMs.length).toBe(5);
   });
 
-  it('that are refused are a refusal that names the clock', async () => {
+  it('that are rejected cause an error with a clock hint', async () => {
     google.refuseTokens('invalid_grant');
     const { instances, refusals } = await launch();
     expect(instances).toEqual([]);
@@ -111,20 +111,20 @@ describe('credentials', () => {
     expect((await (await open()).check(region))[0]).toMatchObject({ isOk: false, remedy: expect.stringContaining('clock') });
   });
 
-  it('are refused when this clock is an hour off', async () => {
+  it('are rejected if the local clock is an hour off', async () => {
     const cloud = await open();
     vi.setSystemTime(google.project.nowMs - 3_600_000);
     expect(await cloud.list(filter)).toMatchObject({ ok: false, problems: [{ message: expect.stringContaining('invalid_grant') }] });
   });
 
   it.each([
-    ['that is not there', (path: string) => `${path}.not`, null],
-    ['that is no JSON', (path: string) => path, () => '{ private_key: secret-of-mine'],
+    ['that does not exist', (path: string) => `${path}.not`, null],
+    ['that is not JSON', (path: string) => path, () => '{ private_key: secret-of-mine'],
     ['of another type', (path: string) => path, (text: string) => text.replace('service_account', 'bank_account')],
-    ['without a part', (path: string) => path, (text: string) => text.replace('client_email', 'client_mail')],
+    ['with a missing field', (path: string) => path, (text: string) => text.replace('client_email', 'client_mail')],
     ['with a broken key', (path: string) => path, (text: string) => text.replace(/BEGIN PRIVATE KEY.{40}/, 'BEGIN PRIVATE KEY')],
     ['that would send its assertion in the clear', (path: string) => path, (text: string) => text.replace('127.0.0.1', 'oauth.example')],
-  ])('a key file %s is a problem, and its content is in no message', async (_title, pathOf, change) => {
+  ])('a key file %s is rejected without revealing its content', async (_title, pathOf, change) => {
     const path = google.environment.GOOGLE_APPLICATION_CREDENTIALS as string;
     google.environment.GOOGLE_APPLICATION_CREDENTIALS = pathOf(path);
     if (change !== null) writeFileSync(path, change(readFileSync(path, 'utf8')));
@@ -133,7 +133,7 @@ describe('credentials', () => {
     expect(JSON.stringify(opened)).not.toMatch(/secret-of-mine|PRIVATE KEY/);
   });
 
-  it('that have ended are a problem that says how to log in again', async () => {
+  it('that have expired cause an error that explains how to log in again', async () => {
     google.login('person');
     google.refuseTokens('invalid_grant');
     expect(await (await open()).list(filter)).toMatchObject({
@@ -143,7 +143,7 @@ describe('credentials', () => {
     });
   });
 
-  it('without a login file or metadata server are a problem with what to do', async () => {
+  it('that are missing cause an error with a hint', async () => {
     google.environment.GOOGLE_APPLICATION_CREDENTIALS = undefined;
     google.environment.GCE_METADATA_HOST = '127.0.0.1:1';
     expect(await cloudType.create(google.components)).toMatchObject({
@@ -156,7 +156,7 @@ describe('credentials', () => {
     ['QUILT_GCE_PROJECT', 'No Project'],
     ['QUILT_GCE_ENDPOINT', 'file:///etc'],
     ['QUILT_GCE_SERVICE_ACCOUNT', 'load'],
-  ])('a wrong %s is a problem', async (name, value) => {
+  ])('rejects an invalid %s', async (name, value) => {
     google.environment[name] = value;
     expect(await cloudType.create(google.components)).toMatchObject({ ok: false, problems: [{ code: 'QUILT_GCE_SETTINGS' }] });
   });

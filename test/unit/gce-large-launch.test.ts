@@ -18,7 +18,7 @@ afterEach(async () => {
   expect(google.complaints).toEqual([]);
 });
 
-/** Opens the cloud without sockets, on a clock that jumps to the next wake-up whenever all work waits. */
+/** Opens the provider without sockets, on a clock that jumps to the next timer whenever all work is waiting. */
 async function openInVirtualTime(): Promise<{ cloud: Cloud; run<T>(work: Promise<T>): Promise<T> }> {
   const { project } = google;
   let sleepers: { atMs: number; wake: () => void }[] = [];
@@ -67,7 +67,7 @@ describe('700 instances', () => {
 });
 
 describe('a poll that fails', () => {
-  /** Lets `count` calls fail from the moment at which all three instances have been requested. */
+  /** Fails `count` calls, starting when all three instances have been requested. */
   async function launchWithOutage(count: number, status: number, reason: string) {
     let isDue = true;
     const sleep: FakeGoogle['components']['sleep'] = (ms, signal) => {
@@ -84,12 +84,12 @@ describe('a poll that fails', () => {
   it.each([
     [403, 'rateLimitExceeded'],
     [503, 'backendError'],
-  ])('with %i %s is repeated until the instances run', async (status, reason) => {
+  ])('with %i %s is retried until the instances are running', async (status, reason) => {
     const running = { state: 'running' };
     expect(await launchWithOutage(20, status, reason)).toMatchObject({ instances: [running, running, running], refusals: [] });
   });
 
-  it('for good leaves the instances in the outcome, so that they can join and are deleted', async () => {
+  it('permanently still returns the instances, so that they can join and be deleted', async () => {
     const { instances, refusals } = await launchWithOutage(1000, 503, 'backendError');
     expect(instances.map(({ id }) => id).sort()).toEqual([...google.project.machines.keys()].sort());
     expect([instances.length, refusals]).toEqual([3, []]);
@@ -103,7 +103,7 @@ describe('the quotas of a region', () => {
     return refusals.map(({ message }) => message);
   };
 
-  it('hold the boot disks against SSD_TOTAL_GB, which doctor shows', async () => {
+  it('include SSD_TOTAL_GB for the boot disks, which doctor shows', async () => {
     google.project.quotas.SSD_TOTAL_GB = 250;
     expect(await messagesOf({ count: 12 })).toEqual([]);
     expect(await messagesOf({ count: 13 })).toEqual([
@@ -117,10 +117,10 @@ describe('the quotas of a region', () => {
     });
   });
 
-  it('are shared by the orders of one launch in that region', async () => {
+  it('are shared by all requests of one launch in that region', async () => {
     google.project.quotas.SSD_TOTAL_GB = 250;
     const committee = gceOrder({ orderId: 'gce-1', count: 2, dataGB: 96 });
-    expect(await messagesOf({ count: 3 }, [committee])).toEqual([expect.stringContaining('room for 2 beside the other instances')]);
+    expect(await messagesOf({ count: 3 }, [committee])).toEqual([expect.stringContaining('room for 2 in addition to the other instances')]);
     expect(await messagesOf({ count: 3 }, [{ ...committee, region: 'europe-west1' }])).toEqual([]);
   });
 

@@ -1,5 +1,5 @@
-// The scenario language, one mistake at a time: a valid scenario, a change that breaks it, and the line that a person
-// then reads.
+// Tests scenario validation one mistake at a time. Each case modifies a valid scenario and checks the exact error line
+// that the user sees.
 
 import { describe, expect, it } from 'vitest';
 import { targetsOf } from '../../node/base/host-port.ts';
@@ -25,14 +25,14 @@ thresholds:
   http_req_duration{group:viewers}: ['p(95)<200']
 `;
 
-/** The base with one text replaced by another. */
+/** Returns the base scenario with one string replaced. */
 const changed = (from: string, to: string): string => {
   expect(base).toContain(from);
   return base.replace(from, () => to);
 };
 
 describe('a valid scenario', () => {
-  it('is read with every default filled in', () => {
+  it('is parsed with all defaults filled in', () => {
     const scenario = parsed(base);
     expect(scenario).toMatchObject({
       name: 'base',
@@ -78,7 +78,7 @@ describe('a valid scenario', () => {
     expect(problemLines(base, { size: 'many' })).toEqual(["-e size  must be a number, not 'many'"]);
   });
 
-  it('gives a variable back as text where text is wanted', () => {
+  it('converts a variable to a string where a string is expected', () => {
     expect(parsed(changed("'${targets.api}/x'", "'${vars.size}'")).groups[0]?.behavior).toEqual({ url: '10' });
   });
 
@@ -88,7 +88,7 @@ describe('a valid scenario', () => {
     expect(scenario.groups[0]?.load.segments[0]?.toLevel).toBe(12);
   });
 
-  it('understands every policy, stage and distribution', () => {
+  it('supports every policy, stage and distribution', () => {
     const scenario = parsed(
       `${base}policies: { onNodeLoss: { tolerate: 12.5% }, onCoordinatorLoss: reelect }
 `.replace(
@@ -119,31 +119,36 @@ describe('a valid scenario', () => {
 
 describe('one mistake', () => {
   const rows: [string, string, string, string][] = [
-    ['unknown key', 'name: base', 'name: base\nmeeting: 3', 'scenario.yaml:2:1  meeting  is not known here  (did you mean meetings?)'],
     [
-      'a comment of another language',
+      'unknown key',
+      'name: base',
+      'name: base\nmeeting: 3',
+      'scenario.yaml:2:1  meeting  is not a known key here  (did you mean meetings?)',
+    ],
+    [
+      'a C-style comment',
       'name: base',
       '// tonight\nname: base',
-      'scenario.yaml:1:1  this line has no key of its own, and runs into the next one  (a comment begins with #)',
+      'scenario.yaml:1:1  this line has no key, so it continues onto the next line  (a comment begins with #)',
     ],
     ['missing name', 'name: base\n', '', 'scenario.yaml:1:1  name  is missing: it must be text'],
     [
       'unknown type',
       'type: http',
       'type: htp',
-      'scenario.yaml:10:11  groups.viewers.type  there is no endpoint type htp  (did you mean http?)',
+      'scenario.yaml:10:11  groups.viewers.type  unknown endpoint type htp  (did you mean http?)',
     ],
     [
       "k6's setup",
       'name: base',
       'name: base\nsetup: {}',
-      'scenario.yaml:2:1  setup  is not known here  (here it is meetings.provision for requests before the run, or behavior.before for each endpoint)',
+      'scenario.yaml:2:1  setup  is not a known key here  (the equivalent is meetings.provision for requests before the run, or behavior.before for each endpoint)',
     ],
     [
-      'bare number for a time',
+      'bare number for a duration',
       'over: 10s',
       'over: 10',
-      'scenario.yaml:14:31  groups.viewers.load.shape[0].over  must be a duration, not 10  (with its unit: 10s)',
+      'scenario.yaml:14:31  groups.viewers.load.shape[0].over  must be a duration, not 10  (add a unit: 10s)',
     ],
     [
       'no unit',
@@ -158,24 +163,24 @@ describe('one mistake', () => {
       'scenario.yaml:14:11  groups.viewers.load.shape[0].over  is missing: ramp needs it  (e.g. over: 10s)',
     ],
     [
-      'misspelt stage key',
+      'misspelled stage key',
       'over: 10s',
       'ovr: 10s',
-      'scenario.yaml:14:25  groups.viewers.load.shape[0].ovr  is not known here  (did you mean over?)',
+      'scenario.yaml:14:25  groups.viewers.load.shape[0].ovr  is not a known key here  (did you mean over?)',
     ],
     [
       'two stages in one',
       '{ hold: 20s }',
       '{ hold: 20s, step: 3 }',
-      'scenario.yaml:15:11  groups.viewers.load.shape[1]  is hold and step at once  (each stage is one of ramp, hold, step, spike, sawtooth)',
+      'scenario.yaml:15:11  groups.viewers.load.shape[1]  combines hold and step in one stage  (each stage is one of ramp, hold, step, spike, sawtooth)',
     ],
-    ['no time at all', 'over: 10s', 'over: 0s', 'scenario.yaml:14:31  groups.viewers.load.shape[0].over  must be longer than 0s'],
+    ['zero duration', 'over: 10s', 'over: 0s', 'scenario.yaml:14:31  groups.viewers.load.shape[0].over  must be longer than 0s'],
     ['negative level', 'ramp: 100%', 'ramp: -5', 'scenario.yaml:14:19  groups.viewers.load.shape[0].ramp  must be at least 0'],
     [
       'zero endpoints',
       'size: 10',
       'size: 0',
-      'scenario.yaml:12:18  groups.viewers.load.endpoints  is 0: nothing would ever start  (leave the group out instead)',
+      'scenario.yaml:12:18  groups.viewers.load.endpoints  is 0, so no endpoint would start  (remove the group instead)',
     ],
     [
       'flat zero',
@@ -193,15 +198,15 @@ describe('one mistake', () => {
       'pause without stay',
       '    behavior',
       '    pause: 1s\n    behavior',
-      'scenario.yaml:16:12  groups.viewers.pause  needs to know when an endpoint leaves  (add stay: 30s to the group)',
+      'scenario.yaml:16:12  groups.viewers.pause  needs a session duration  (add stay: 30s to the group)',
     ],
     [
       'two sizes',
       '    load:',
       '    perMeeting: 3\n    load:',
-      'scenario.yaml:13:18  groups.viewers.load.endpoints  is a second word on how much  (give one of endpoints, rate, and perMeeting of the group)',
+      "scenario.yaml:13:18  groups.viewers.load.endpoints  specifies the amount of load a second time  (set only one of endpoints, rate and the group's perMeeting)",
     ],
-    ['too many lives', 'endpoints: ${vars.size}', 'endpoints: 1000000\n      start: 0', 'too many'],
+    ['too many sessions', 'endpoints: ${vars.size}', 'endpoints: 1000000\n      start: 0', 'too many'],
     [
       'unknown metric',
       'http_req_duration{',
@@ -224,50 +229,50 @@ describe('one mistake', () => {
       'unknown tag',
       'group:viewers',
       'nmae:x',
-      "scenario.yaml:18:3  thresholds['http_req_duration{nmae:x}']  http_req_duration carries no tag nmae  (did you mean name?)",
+      "scenario.yaml:18:3  thresholds['http_req_duration{nmae:x}']  http_req_duration has no tag nmae  (did you mean name?)",
     ],
     [
-      'a tag of the group on a count of lives, which knows groups only: it would hold whatever happens',
+      'a custom tag on a session counter, which has only the group tag, so the threshold could never fail',
       "http_req_duration{group:viewers}: ['p(95)<200']",
       'ep_failed{tier:gold}: count<5\ntags: { tier: gold }',
-      "scenario.yaml:18:3  thresholds['ep_failed{tier:gold}']  ep_failed carries no tag tier  (known: group)",
+      "scenario.yaml:18:3  thresholds['ep_failed{tier:gold}']  ep_failed has no tag tier  (known: group)",
     ],
     ['perMeeting without meetings', base.slice(base.indexOf('meetings:'), base.indexOf('groups:')), '', 'no problem here'],
     [
       'unknown variable',
       '${vars.size}',
       '${vars.sice}',
-      'scenario.yaml:12:18  groups.viewers.load.endpoints  ${vars.sice} is not known here  (did you mean ${vars.size}?)',
+      'scenario.yaml:12:18  groups.viewers.load.endpoints  ${vars.sice} is not defined here  (did you mean ${vars.size}?)',
     ],
     [
       'meeting name without meetings in the group',
       "'${targets.api}/x'",
       "'${targets.api}/${meeting.id}'",
-      'scenario.yaml:16:22  groups.viewers.behavior.url  ${meeting.id} is not known here  (only groups with meetings (perMeeting: or meetings:) know ${meeting.NAME})',
+      'scenario.yaml:16:22  groups.viewers.behavior.url  ${meeting.id} is not defined here  (${meeting.NAME} is available only in groups with meetings (perMeeting: or meetings:))',
     ],
     [
       'environment',
       "'${targets.api}/x'",
       "'${env.HOME}'",
-      'scenario.yaml:16:22  groups.viewers.behavior.url  ${env.HOME} is not known here  (the environment is not available to scenarios: declare a variable and pass it with -e NAME=VALUE)',
+      'scenario.yaml:16:22  groups.viewers.behavior.url  ${env.HOME} is not defined here  (the environment is not available to scenarios: declare a variable and pass it with -e NAME=VALUE)',
     ],
     [
       'data without a table',
       '    behavior',
       '    data: users\n    behavior',
-      'scenario.yaml:16:11  groups.viewers.data  there is no data named users  (there are none)',
+      'scenario.yaml:16:11  groups.viewers.data  there is no data named users  (none are defined)',
     ],
     [
       'missing data file',
       'meetings:',
       'data: { users: { file: users.csv } }\nmeetings:',
-      'scenario.yaml:5:24  data.users.file  there is no file users.csv',
+      'scenario.yaml:5:24  data.users.file  file users.csv does not exist',
     ],
     [
       'target without a host',
       'http://127.0.0.1:8080',
       'somewhere',
-      "scenario.yaml:4:17  targets.api  'somewhere' names no host and port  (e.g. http://127.0.0.1:8080, 10.0.0.5:5060, or 10.0.0.6:* for media at any port of a host)",
+      "scenario.yaml:4:17  targets.api  'somewhere' does not specify a host and port  (e.g. http://127.0.0.1:8080, 10.0.0.5:5060, or 10.0.0.6:* for media on any port of a host)",
     ],
     [
       'deadline too short',
@@ -276,19 +281,19 @@ describe('one mistake', () => {
       'scenario.yaml:2:11  deadline  is 25s, but group viewers runs for 30s  (at least 1m30s leaves time for setup)',
     ],
     [
-      'stage longer than the run may be',
+      'stage longer than the deadline',
       'name: base',
       'name: base\ndeadline: 15s',
-      'scenario.yaml:16:11  groups.viewers.load.shape[1]  lasts 20s, longer than the whole run may (deadline 15s)  (shorten it, or raise deadline)',
+      "scenario.yaml:16:11  groups.viewers.load.shape[1]  lasts 20s, longer than the run's deadline of 15s  (shorten it, or raise deadline)",
     ],
     [
-      'behaviour key',
+      'unknown behavior key',
       "{ url: '${targets.api}/x' }",
       "{ url: '${targets.api}/x', wiat: 3 }",
-      'scenario.yaml:16:42  groups.viewers.behavior.wiat  is not known here  (did you mean wait?)',
+      'scenario.yaml:16:42  groups.viewers.behavior.wiat  is not a known key here  (did you mean wait?)',
     ],
     [
-      'no behaviour',
+      'missing behavior',
       "    behavior: { url: '${targets.api}/x' }\n",
       '',
       'scenario.yaml:9:3  groups.viewers.behavior.url  is missing: it must be text',
@@ -300,16 +305,16 @@ describe('one mistake', () => {
       'name: base\npolicies: { onNodeLoss: reasign }',
       "scenario.yaml:2:25  policies.onNodeLoss  must be reassign or fail or a map of keys, not 'reasign'  (did you mean reassign?)",
     ],
-    ['tag is not a list', 'name: base', 'name: base\ntags: [a]', 'scenario.yaml:2:7  tags  must be a map of names, not a list'],
+    ['tags given as a list', 'name: base', 'name: base\ntags: [a]', 'scenario.yaml:2:7  tags  must be a map of names, not a list'],
   ];
   it.each(rows.filter(([, , , line]) => line.startsWith('scenario.yaml')))('%s', (_name, from, to, line) => {
     expect(problemLines(changed(from, to))).toEqual([line]);
   });
 
-  it('more lives than can be planned', () => {
+  it('more sessions than can be planned', () => {
     const text = changed('endpoints: ${vars.size}', 'endpoints: 1000000').replace('    behavior', '    stay: 100ms\n    behavior');
     expect(problemLines(text)[0]).toMatch(
-      /^scenario.yaml:11:5 {2}groups.viewers.load {2}makes about [\d,]+ endpoint sessions, more than 5,000,000/,
+      /^scenario.yaml:11:5 {2}groups.viewers.load {2}creates about [\d,]+ endpoint sessions, more than the limit of 5,000,000/,
     );
   });
 
@@ -319,18 +324,18 @@ describe('one mistake', () => {
       '    perMeeting: 3\n    load:',
     );
     expect(problemLines(text)).toEqual([
-      'scenario.yaml:8:5  groups.viewers.perMeeting  needs meetings, and the scenario has none  (add meetings: {count: 10}, or give load.endpoints)',
+      'scenario.yaml:8:5  groups.viewers.perMeeting  needs meetings, but the scenario has none  (add meetings: {count: 10}, or set load.endpoints)',
     ]);
   });
 
-  it('undeclared and missing variables, without problems that merely follow', () => {
+  it('undeclared and missing variables, without follow-on errors', () => {
     expect(problemLines(changed('size: 10', 'size: { type: number }'), { sise: '1' })).toEqual([
       '-e sise  is not a variable of this scenario  (did you mean size?)',
       'scenario.yaml:3:3  variables.size  has no value  (pass -e size=VALUE, or give it a default)',
     ]);
   });
 
-  it('names in calls before and after that can have no value there', () => {
+  it('references in before and after requests that cannot have a value yet', () => {
     const call = (url: string, more = ''): string => `{ url: 'http://a/${url}'${more} }`;
     const behavior = [
       `before: [${call('${captured.later}')}, ${call('${captured.own}', ', captures: { own: $.a }')}, ${call('${captured.own}${message.id}')}]`,
@@ -344,10 +349,10 @@ describe('one mistake', () => {
       ['before[2]', '${message.id}'],
       ['after[1]', '${captured.last}'],
     ]);
-    expect(unknown[0]).toContain('nothing that comes before has it under captures');
+    expect(unknown[0]).toContain('no earlier request or message captures it');
   });
 
-  it("the endpoint type's own check, at its key", () => {
+  it('an error from the check of the endpoint type, reported at its key', () => {
     const text = changed('type: http', 'type: exec')
       .replace("{ url: '${targets.api}/x' }", '{ program: run.py }')
       .replace("http_req_duration{group:viewers}: ['p(95)<200']", 'calls: value<5');
@@ -363,53 +368,53 @@ describe('data rows', () => {
       .replace('/x', '/${data.user}');
   const rows = (count: number): string => `user\n${Array.from({ length: count }, (_, index) => `u${index}`).join('\n')}\n`;
 
-  it('go round when they are not unique', () => {
+  it('are reused unless they must be unique', () => {
     expect(parsed(withData(''), {}, filesOf({ 'users.csv': rows(2) })).groups[0]?.data?.rows).toHaveLength(2);
   });
-  it('must suffice when they are', () => {
+  it('must be sufficient if they are unique', () => {
     expect(problemLines(withData(', unique: true'), {}, filesOf({ 'users.csv': rows(9) }))).toEqual([
-      'scenario.yaml:17:11  groups.viewers.data  needs 10 rows of its own, users.csv has 9 left  (add rows, lower the load, or leave unique out)',
+      'scenario.yaml:17:11  groups.viewers.data  needs 10 unique rows, but users.csv has 9 left  (add rows, lower the load, or remove unique)',
     ]);
     expect(problemLines(withData(', unique: true'), {}, filesOf({ 'users.csv': rows(10) }))).toEqual([]);
   });
-  it('of two groups are different ones', () => {
+  it('are not shared between two groups', () => {
     const text = `${withData(', unique: true').split('thresholds:')[0]}  others:\n    type: http\n    data: users\n    load: { endpoints: 3, shape: [{ step: 100%, for: 1s }] }\n    behavior: { url: 'http://127.0.0.1:8080' }\n`;
     expect(parsed(text, {}, filesOf({ 'users.csv': rows(13) })).groups.map(({ dataRowFirst }) => dataRowFirst)).toEqual([0, 10]);
     expect(problemLines(text, {}, filesOf({ 'users.csv': rows(12) }))[0]).toContain(
-      'groups.others.data  needs 3 rows of its own, users.csv has 2 left  (groups before it take 10)',
+      'groups.others.data  needs 3 unique rows, but users.csv has 2 left  (earlier groups use 10)',
     );
   });
-  it('name their own mistakes by line', () => {
+  it('report errors with their line number', () => {
     expect(problemLines(withData(''), {}, filesOf({ 'users.csv': 'user\na\nb,c\n' }))[0]).toContain(
-      'data.users.file  users.csv:3 has 2 fields, the header has 1',
+      'data.users.file  users.csv:3 has 2 fields, but the header has 1',
     );
   });
-  it('with unknown columns are found', () => {
+  it('report references to unknown columns', () => {
     expect(problemLines(withData('').replace('data.user}', 'data.usr}'), {}, filesOf({ 'users.csv': rows(1) }))[0]).toContain(
-      '${data.usr} is not known here  (did you mean ${data.user}?)',
+      '${data.usr} is not defined here  (did you mean ${data.user}?)',
     );
   });
 });
 
-describe('hostile text', () => {
+describe('malformed input', () => {
   it.each([
-    ['', 'a scenario is a map of keys'],
-    ['- 1', 'a scenario is a map of keys'],
-    ['42', 'a scenario is a map of keys'],
+    ['', 'a scenario must be a map of keys'],
+    ['- 1', 'a scenario must be a map of keys'],
+    ['42', 'a scenario must be a map of keys'],
     ['a: [', 'scenario.yaml:1:'],
     ['a: b: c', 'scenario.yaml:1:'],
     ['a: { b: ${vars.x} }', "within { } quote it: '${...}'"],
-    ['description: 0049171', "quote it: '0049171'"],
+    ['description: 0049171', "quote it to keep '0049171'"],
     ['a: !!js/function x', 'Unresolved tag'],
     ['a: 1\n\tb: 2', 'indent with spaces'],
-    ['a: 1\n---\nb: 2', 'one scenario a file'],
-    ['['.repeat(100_000), 'it is nested too deeply'],
+    ['a: 1\n---\nb: 2', 'a file holds one scenario'],
+    ['['.repeat(100_000), 'the file is nested too deeply'],
     [
       `a: &a [${'x,'.repeat(9)}x]\nb: &b [${'*a,'.repeat(9)}*a]\nc: &c [${'*b,'.repeat(9)}*b]\nd: [${'*c,'.repeat(9)}*c]`,
       'expand to too much',
     ],
     [`# ${'x'.repeat(1024 * 1024)}`, 'larger than 1 MiB'],
-    ['__proto__: { polluted: 1 }\nname: x\ngroups: { a: { type: constructor } }', '__proto__  is not known here'],
+    ['__proto__: { polluted: 1 }\nname: x\ngroups: { a: { type: constructor } }', '__proto__  is not a known key here'],
   ])('%.30s', (text, words) => {
     const lines = problemLines(text);
     expect(lines.join('\n')).toContain(words);

@@ -24,8 +24,8 @@ const manyGroups = (count: number): BoardView => ({
 });
 const HOSTILE = 'x\u001b[2J\u001b]0;owned\u0007\r\nsecond\u202eline 会議室 🎉'.repeat(3);
 
-describe('the board', () => {
-  it('never is wider or higher than the terminal, in colour or not', () => {
+describe('the dashboard', () => {
+  it('never exceeds the terminal size, with or without color', () => {
     const views = [VIEW, manyGroups(0), manyGroups(3), manyGroups(60), { ...VIEW, scenario: HOSTILE, coordinator: HOSTILE, note: HOSTILE }];
     for (const view of views) {
       for (const columns of [20, 33, 47, 60, 79, 80, 81, 100, 132, 250]) {
@@ -40,18 +40,18 @@ describe('the board', () => {
     }
   });
 
-  it('says in its first line phase, time, endpoints, nodes and coordinator', () => {
+  it('shows the phase, time, endpoints, nodes and coordinator in its first line', () => {
     const [first] = renderBoard({ ...VIEW, term: 3 }, { columns: 100, rows: 24 }, createStyle(false));
     expect(first).toMatch(/^ RUNNING +00:22\/00:30 +endpoints 159\/160 +nodes 3\/4 +coordinator seed term 3/);
   });
 
-  it('has no total before the load starts, when the clock is not that of the plan', () => {
+  it('shows no total duration before the load starts', () => {
     const forming: BoardView = { ...VIEW, phase: 'forming' };
     expect(renderBoard(forming, { columns: 100, rows: 24 }, createStyle(false))[0]).toMatch(/^ FORMING +00:22 +endpoints/);
     expect(renderPlain(forming)).toMatch(/^forming 00:22 \| waiting for the nodes to join \|/);
   });
 
-  it('has a line for trouble only while there is some', () => {
+  it('shows problem lines only while there are problems', () => {
     const quiet = renderBoard({ ...VIEW, troubles: [] }, { columns: 80, rows: 24 }, createStyle(false));
     const problems = (lines: readonly string[]): string[] => lines.filter((line) => line.startsWith(' !'));
     expect(problems(quiet)).toEqual([]);
@@ -63,13 +63,13 @@ describe('the board', () => {
     ]);
   });
 
-  it('shows trouble even when groups alone would fill the screen, and sums up the groups it hides', () => {
+  it('shows problems even when the groups would fill the screen, and summarizes the hidden groups', () => {
     const lines = renderBoard(manyGroups(60), { columns: 80, rows: 10 }, createStyle(false));
     expect(lines.filter((line) => line.startsWith(' !'))).toHaveLength(VIEW.troubles.length);
     expect(lines.some((line) => line.includes('more groups'))).toBe(true);
   });
 
-  it('tells of planned endpoints that no node owns', () => {
+  it('reports planned endpoints that no node owns', () => {
     const facts = sampleBoardFacts({
       elapsedMs: 20_000,
       groups: [{ group: 'viewers', type: 'http', planned: 500, plannedLately: 500, peak: 500 }],
@@ -79,13 +79,13 @@ describe('the board', () => {
     );
   });
 
-  it('takes a ramp between two windows for no shortfall', () => {
+  it('does not mistake a ramp between two windows for a shortfall', () => {
     const groups = [{ group: 'viewers', type: 'http', planned: 500, plannedLately: 100, peak: 500 }];
     const { troubles } = boardView(sampleAggregate(20), sampleBoardFacts({ elapsedMs: 20_000, groups }));
     expect(troubles.some(({ text }) => /not running on any node/.test(text))).toBe(false);
   });
 
-  it('lets no foreign text reach the terminal as control codes', () => {
+  it('strips control codes from untrusted text', () => {
     const view = {
       ...VIEW,
       troubles: [{ level: 'error' as const, text: HOSTILE }],
@@ -98,7 +98,7 @@ describe('the board', () => {
 });
 
 describe('the summary', () => {
-  it('never is wider than the page, in colour or not, and lets no control codes through', () => {
+  it('never exceeds the page width or prints control codes, with or without color', () => {
     const hostile = sampleFacts({
       scenario: HOSTILE,
       endMessage: HOSTILE,
@@ -141,7 +141,7 @@ describe('the live driver', () => {
     renderBoard(view, { columns: 80, rows: 23 }, createStyle(false)).map((line) => line.trimEnd());
   const stripped = (lines: readonly string[]): string[] => lines.map((line) => line.replace(/ +/g, ' '));
 
-  it('redraws in place, also when the board grows and shrinks', () => {
+  it('redraws in place, including when the dashboard grows or shrinks', () => {
     const { terminal, board } = start();
     for (const view of [VIEW, manyGroups(6), manyGroups(1), VIEW]) {
       board.show(view);
@@ -150,7 +150,7 @@ describe('the live driver', () => {
     }
   });
 
-  it('puts lines that stay above the board, in order', () => {
+  it('prints permanent lines above the dashboard, in order', () => {
     const { terminal, board } = start();
     board.print('first');
     board.show(VIEW);
@@ -159,7 +159,7 @@ describe('the live driver', () => {
     expect(stripped(terminal.screen())).toEqual(['$ quilt-swarm run', 'first', 'second', ...stripped(plain(manyGroups(2)))]);
   });
 
-  it('takes the board away at the end and gives the cursor back, once', () => {
+  it('clears the dashboard and restores the cursor once on close', () => {
     const { terminal, board } = start();
     board.show(VIEW);
     board.print('stays');
@@ -170,7 +170,7 @@ describe('the live driver', () => {
     expect(terminal.isCursorHidden()).toBe(false);
   });
 
-  it('redraws when the terminal changes its size, and stops listening at the end', () => {
+  it('redraws when the terminal is resized, and removes its listener on close', () => {
     const listeners = new Set<() => void>();
     const written: string[] = [];
     const current = { columns: 120, rows: 24 };
@@ -203,7 +203,7 @@ describe('the other drivers', () => {
     };
   };
 
-  it('plain: a line each ten seconds and with each phase', () => {
+  it('plain: prints a line every ten seconds and on each phase change', () => {
     const { written, board } = collect('plain');
     for (let second = 0; second <= 25; second++) board.show({ ...VIEW, elapsedMs: second * 1000 });
     board.show({ ...VIEW, elapsedMs: 25_500, phase: 'draining' });
@@ -211,7 +211,7 @@ describe('the other drivers', () => {
     expect(written.every((line) => line.endsWith('\n') && !line.slice(0, -1).includes('\n'))).toBe(true);
   });
 
-  it('json: one object a line', () => {
+  it('json: prints one object per line', () => {
     const { written, board } = collect('json');
     board.show(VIEW);
     board.print('a note');
@@ -219,7 +219,7 @@ describe('the other drivers', () => {
     expect(JSON.parse(written[0]!)).toMatchObject({ boardVersion: 1, phase: 'running', endpointsActive: 159 });
   });
 
-  it('quiet: nothing', () => {
+  it('quiet: prints nothing', () => {
     const { written, board } = collect('quiet');
     board.show(VIEW);
     board.print('a note');
@@ -260,7 +260,7 @@ describe('keys', () => {
     expect(actionsOf(input)).toEqual(actions);
   });
 
-  it('count in tenths of the planned load, pause to nothing and come back to where they were', () => {
+  it('scale in steps of 10% of the planned load, and pause and resume at the same level', () => {
     const control = createLoadControl();
     expect(control.factorAfter('more')).toBe(1.1);
     expect(control.factorAfter('more')).toBe(1.2);
@@ -277,7 +277,7 @@ describe('keys', () => {
 });
 
 describe('text', () => {
-  it('is measured, cut and wrapped as terminals show it', () => {
+  it('is measured, truncated and wrapped by display width', () => {
     expect(displayWidth('\u001b[31mred\u001b[39m')).toBe(3);
     expect(displayWidth('会議')).toBe(4);
     expect(truncate('abcdef', 4)).toBe('abc…');

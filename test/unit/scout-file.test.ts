@@ -1,4 +1,4 @@
-// scout.yaml: how it is read, what it allows, and how its names lead to processes and cgroups.
+// Tests scout.yaml: parsing, permissions, and resolving its names to processes and cgroups.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -26,7 +26,7 @@ function saved(name: string, content: string | Buffer): string {
 }
 
 describe('reading', () => {
-  it("takes the manual's example, also as Windows saves it", () => {
+  it("parses the manual's example, also as UTF-16 with CRLF", () => {
     const manual = readFileSync(new URL('../../docs/faults.md', import.meta.url), 'utf8');
     const text = /^# scout\.yaml\n[^`]*/m.exec(manual)?.[0] ?? '';
     const read = readScoutFile(saved('windows.yaml', Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le')));
@@ -41,21 +41,21 @@ describe('reading', () => {
   it.each([
     ['allow: { longst: 1m }', /did you mean longest/],
     ['allow: { faults: [paus] }', /did you mean pause/],
-    ['allow: { processes: [mixer] }', /not named under processes/],
+    ['allow: { processes: [mixer] }', /not defined under processes/],
     ['allow: { ports: [70000] }', /1 to 65535/],
     ['allow: { peers: [10.0.0.0/33] }', /a network such as/],
     ['allow: { commands: { a: { run: [x] } } }', /undo/],
     ['processes: { a: { comm: a, unit: a } }', /exactly one/],
-    ['processes: { a: { cgroup: / } }', /not the root/],
+    ['processes: { a: { cgroup: / } }', /other than the root/],
     ['processes: { a: { unit: "*" } }', /one unit/],
-  ])('refuses %s', (text, said) => {
+  ])('rejects %s', (text, said) => {
     const read = parseScoutFile(`\n${text}`, 'scout.yaml', ['pause']);
     expect(read).toMatchObject({ problems: [{ line: 2 }] });
     expect(JSON.stringify(read)).toMatch(said);
   });
 });
 
-describe('allowing', () => {
+describe('permissions', () => {
   const file = scoutFileOf({
     processes: { mixer: { comm: 'mixer' }, sshd: { comm: 'sshd' } },
     allow: {
@@ -68,7 +68,7 @@ describe('allowing', () => {
   });
   const refusal = (reach: Reach, forMs?: number) => refusalOf(file, faultOf('pause', 'mixer', forMs), { ...pause, reach: () => reach });
 
-  it('takes what lies within, as long as the file says', () => {
+  it('allows a fault within the permitted scope and duration', () => {
     const peers = ['10.1.2.0/24', '10.1.0.1', 'DB.example', { zone: 'b', role: 'media' }];
     expect(refusal({ processes: ['mixer'], ports: [10, 20], peers, paths: ['/srv/a', '/srv/a/b/'] })).toBeNull();
     expect(refusal({}, 300_001)).toContain('allow.longest');
@@ -91,22 +91,22 @@ describe('allowing', () => {
   });
 });
 
-describe.skipIf(process.platform !== 'linux')('victims', () => {
+describe.skipIf(process.platform !== 'linux')('fault targets', () => {
   const contextOf = (written: unknown) => ({ ...SURROUNDINGS, host: lookAtHost(), file: scoutFileOf(written), tag: '', forMs: 0, seed: 0 });
 
-  it('are never the scout or what started it', () => {
+  it('are never the scout or its ancestors', () => {
     for (const pid of [1, process.ppid, process.pid])
       expect(victimOf('a', contextOf({ processes: { a: { pidFile: saved('pid', `${pid}\n`) } } })).ok).toBe(false);
   });
 
-  it('are not taken from a pid file that is older than they are', () => {
+  it('are not taken from a stale pid file', () => {
     const pidFile = saved('pid', `${process.ppid}\n`);
     expect(findProcesses({ pidFile })).toHaveLength(1);
     utimesSync(pidFile, 1, 1);
     expect(findProcesses({ pidFile })).toEqual([]);
   });
 
-  it('are the master of a pid file with its workers, and not the other programs that it runs', async () => {
+  it('include the master from a pid file and its workers, but not other child programs', async () => {
     const script = `exec 3<&0; (read line <&3) & (printf other >/proc/self/comm; echo $!; read line <&3) & wait`;
     const master = spawn('sh', ['-c', script]);
     try {
@@ -117,7 +117,7 @@ describe.skipIf(process.platform !== 'linux')('victims', () => {
     }
   });
 
-  it('are not behind a link that leads out of the allowed paths', () => {
+  it('are not reached through a symlink that leaves the allowed paths', () => {
     symlinkSync('..', join(folder, 'out'));
     const context = contextOf({ allow: { paths: [folder] } });
     expect([folder, join(folder, 'out')].map((path) => realFolderOf(path, context).ok)).toEqual([true, false]);
@@ -125,7 +125,7 @@ describe.skipIf(process.platform !== 'linux')('victims', () => {
 });
 
 describe('cgroups', () => {
-  it('are found in either version, and in the part that a container sees', () => {
+  it('are found in v1 and v2, including the subtree mounted in a container', () => {
     const mounts = '30 24 0:26 / /cg/two rw shared:4 - cgroup2 cgroup2 rw\n31 24 0:27 /box /cg/cpu rw - cgroup cgroup rw,cpu,cpuacct\n';
     expect(cgroupIn('3:cpu,cpuacct:/box/a\n0::/b\n', mounts, 'cpu')).toEqual({ version: 1, path: '/box/a', folder: '/cg/cpu/a' });
     expect(cgroupIn('3:cpu,cpuacct:/box/a\n0::/b\n', mounts, 'memory')).toEqual({ version: 2, path: '/b', folder: '/cg/two/b' });
@@ -133,7 +133,7 @@ describe('cgroups', () => {
     expect(cgroupIn('0::/../other\n', mounts, 'cpu')).toBeNull();
   });
 
-  it('of version 2 keep a lower limit on a disk, and get theirs back', () => {
+  it('v2 keep an existing lower disk limit, and restore their limits on undo', () => {
     const before = '8:0 rbps=500 wbps=max riops=9000 wiops=max';
     saved('io.max', `18:0 rbps=1 wbps=1 riops=1 wiops=1\n${before}\n`);
     expect(throttlesOf({ version: 2, path: '/a', folder }, '8:0', 1000)).toMatchObject([

@@ -1,4 +1,5 @@
-// The meters of a host over a kernel of texts: two looks a second apart, and the figures that must come of them.
+// Tests the host meters against mock kernel files. Two samples are taken one second apart, and the resulting metrics
+// are checked.
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -15,7 +16,7 @@ import { processIn } from '../../node/scout/meters/proc-text.ts';
 import { metricRows } from '../support/docs.ts';
 import { figuresOf } from '../support/host-figures.ts';
 
-/** `filesAt`: the kernel's files in second 0 and in second 1. */
+/** `filesAt` returns the kernel's files at second 0 and at second 1. */
 function measure(filesAt: (second: number) => Record<string, string>) {
   let files = filesAt(0);
   const said: string[] = [];
@@ -30,7 +31,7 @@ function measure(filesAt: (second: number) => Record<string, string>) {
 const memory = () => ({ '/proc/meminfo': 'MemTotal:  4000000000 kB\nMemAvailable: 1000000000 kB\nSwapTotal: 10 kB\nSwapFree: 8 kB\n' });
 
 describe('a host', () => {
-  it('has shares of its processor from the second look on, with guests counted once', () => {
+  it('reports CPU fractions from the second sample on, counting guest time once', () => {
     const { first, figures } = measure((s) => ({
       '/proc/stat': [
         `cpu  ${80 * s} 0 ${10 * s} ${70 * s} ${10 * s} 0 ${10 * s} ${20 * s} ${50 * s} 0`,
@@ -53,7 +54,7 @@ describe('a host', () => {
     });
   });
 
-  it('of many cores has a bounded number of series, says so once, and still finds the busiest', () => {
+  it('with many cores has a limited number of series, warns once and still finds the busiest core', () => {
     const line = (core: number, s: number): string => `cpu${core} ${core * s} 0 0 ${(200 - core) * s} 0 0 0 0`;
     const { figures, said } = measure((s) => ({ '/proc/stat': Array.from({ length: 201 }, (_, core) => line(core, s)).join('\n') }));
     expect(Object.keys(figures)).toHaveLength(33);
@@ -61,11 +62,11 @@ describe('a host', () => {
     expect(said).toEqual([expect.stringContaining('more than 32 cores')]);
   });
 
-  it('may have terabytes', () => {
+  it('can have terabytes of memory', () => {
     expect(measure(memory).figures).toEqual({ host_memory: 0.75, host_memory_available: 1.024e12, host_swap: 2048 });
   });
 
-  it('counts whole disks, and asks each local file system once', () => {
+  it('counts whole disks and queries each local file system once', () => {
     const counts = (s: number): string => `${1 + 10 * s} 0 ${8 * s} ${20 * s} ${30 * s} 0 ${16 * s} ${180 * s} 0 ${400 * s} 0`;
     const { figures } = measure((s) => ({
       '/proc/diskstats': ['nvme0n1', 'nvme0n1p1', 'sda2', 'dm-0'].map((disk) => ` 259 0 ${disk} ${counts(s)}\n`).join(''),
@@ -85,7 +86,7 @@ describe('a host', () => {
     });
   });
 
-  it('has traffic, losses and sockets of both versions of IP', () => {
+  it('reports traffic, drops and sockets for IPv4 and IPv6', () => {
     const { figures } = measure((s) => ({
       '/proc/net/dev': `Inter-|\n face |\n  eth0:${9 + 1000 * s} 1 ${s} ${s} 0 0 0 0 ${500 * s} 1 0 ${s} 0 0 0 0\n sit0: ${'0 '.repeat(16)}\n`,
       '/proc/net/snmp': `Tcp: MaxConn RetransSegs\nTcp: -1 ${7 * s}\nUdp: InErrors RcvbufErrors SndbufErrors\nUdp: ${4 * s} ${4 * s} ${s}\n`,
@@ -109,7 +110,7 @@ describe('a host', () => {
 describe('a container', () => {
   const shares = { host_cgroup_cpu: 0.8, host_cgroup_throttled: 0.3, host_cgroup_memory: 0.6 };
 
-  it('of version 2 is measured against the nearest limit', () => {
+  it('with cgroup v2 is measured against the nearest limit', () => {
     const { figures } = measure((s) => ({
       '/proc/self/mountinfo': '1 0 0:1 / /cg rw - cgroup2 cgroup2 rw\n',
       '/proc/self/cgroup': '0::/pod/scout\n',
@@ -126,7 +127,7 @@ describe('a container', () => {
     expect(figures).toEqual({ ...shares, host_cgroup_tasks: 0.07 });
   });
 
-  it('of version 1 has its own cgroup mounted as the root', () => {
+  it('with cgroup v1 has its own cgroup mounted as the root', () => {
     const { figures } = measure((s) => ({
       '/proc/self/mountinfo': '1 0 0:1 /box /c ro - cgroup cgroup rw,cpu,cpuacct\n2 0 0:2 /box /m ro - cgroup cgroup rw,memory\n',
       '/proc/self/cgroup': '2:cpu,cpuacct:/box\n1:memory:/box/inner\n',
@@ -150,7 +151,7 @@ it.each([
   ['has 64 bits and was reset', 2 ** 32 + 5, 9, Number.NaN],
 ])('a counter that %s', (_, before, now, growth) => expect(growthOf(before, now)).toBe(growth));
 
-it('a process may be called anything, and a zombie is none', () => {
+it('parses any process name and ignores zombies', () => {
   const stat = (state: string): string => `7 (a) Z (b) ${state} 1 7 7 0 -1 0 0 0 0 0 30 12 99 99 20 0 4 0 555 1000 10\n`;
   expect(processIn(stat('S'))).toEqual({ busyTicks: 42, threads: 4, startTicks: 555 });
   expect(processIn(stat('Z'))).toBeNull();
@@ -165,18 +166,18 @@ describe("an exporter's page", () => {
     ['calls{kind!="sip"}', [20]],
     ['calls{room=""}', [20]],
     ['calls{kind="sip", room="a} \\"7"}', [1]],
-  ])('has %s', (selector, values) => expect([...selected(page, selector).samples.values()]).toEqual(values));
+  ])('selects %s', (selector, values) => expect([...selected(page, selector).samples.values()]).toEqual(values));
 
-  it.each(['rate(calls[1m])', 'calls{kind=~"s.*"}', 'calls{kind=sip}', ''])('is not asked for %j', (text) => {
+  it.each(['rate(calls[1m])', 'calls{kind=~"s.*"}', 'calls{kind=sip}', ''])('rejects the selector %j', (text) => {
     expect(parseSelector(text)).toBeNull();
   });
 
-  it('says what is a counter, or else the name does', () => {
+  it('identifies counters by the TYPE line, or else by name', () => {
     expect(selected('# TYPE room_count gauge\n', 'room_count').isCounter).toBe(false);
     expect(selected('# TYPE join histogram\n', 'join_count').isCounter).toBe(true);
   });
 
-  it('has counters that begin again one by one', () => {
+  it('handles counter resets per series', () => {
     expect(increaseOf(selected('n{a="1"} 100\nn{a="2"} 100', 'n'), selected('n{a="1"} 101\nn{a="2"} 2\nn{a="3"} 4', 'n'))).toBe(7);
   });
 });
@@ -185,14 +186,14 @@ it.each([
   ['max<500MB', 5e8, 'bytes'],
   ['min > 1.5 GiB', 1.5 * 2 ** 30, 'bytes'],
   ['p(95)<800Mbit', 8e8, 'bps'],
-])('a limit for a host may be written %s', (text, limit, unit) => expect(parseExpression(text)).toMatchObject({ value: { limit, unit } }));
+])('a host threshold can be written as %s', (text, limit, unit) => expect(parseExpression(text)).toMatchObject({ value: { limit, unit } }));
 
-it("the manual's table is the list of metrics", () => {
+it("the manual's table matches the list of metrics", () => {
   const manual = readFileSync(new URL('../../docs/scouts.md', import.meta.url), 'utf8');
   expect(manual).toContain(metricRows([{ type: 'scout', metrics: HOST_METRICS }]).join('\n'));
 });
 
-it('levels leave as gauges, for as long as they are measured', () => {
+it('levels are exported as gauges only while they are measured', () => {
   const all = createFamilies({ declarations: () => HOST_DECLARATIONS });
   const health = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
   const absorb = (series: Series[]) =>

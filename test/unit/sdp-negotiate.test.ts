@@ -1,6 +1,6 @@
-// Offer and answer (RFC 3264): both sides of an exchange must agree on the same thing, m-line by m-line, under every
-// option that SIP endpoints here have; and what no sides can agree on is refused with its reason. Answers of foreign
-// make - renumbered, several codecs, wrong - are written out.
+// Tests SDP offer/answer (RFC 3264). Both sides must agree on every m-line under all options of the SIP endpoints, and
+// an unacceptable exchange must be rejected with a reason. Third-party answers (renumbered, with several codecs,
+// invalid) are written out as text.
 
 import { describe, expect, it } from 'vitest';
 import { type Direction, parseSdp, type SdpCodec, type SessionDescription, writeSdp } from '../../node/wire/sdp.ts';
@@ -32,7 +32,7 @@ const video = (change: Partial<LocalMedia> = {}): LocalMedia =>
   audio({ kind: 'video', codecs: [CODECS.H264], port: 4002, dtmf: false, ...change });
 const local = (...media: readonly LocalMedia[]): LocalSession => ({ sessionId: '77', host: '127.0.0.1', media });
 
-/** As it would arrive. */
+/** Serializes and parses a description, as if it had been sent. */
 function sent(description: SessionDescription): SessionDescription {
   const result = parseSdp(writeSdp(description));
   if (!result.ok) throw new Error(result.failure.detail);
@@ -68,7 +68,7 @@ const refusalOf = (offer: SessionDescription, session: LocalSession): string => 
 };
 
 describe('codecs', () => {
-  it("are chosen by the answerer's preference and carry the offerer's numbers both ways", () => {
+  it("are chosen by the answerer's preference and use the offerer's payload types in both directions", () => {
     const caller = local(audio({ codecs: [{ ...CODECS.opus, payloadType: 98 }, CODECS.PCMU] }));
     const callee = local(audio({ codecs: [CODECS.opus, CODECS.PCMA], port: 5000 }));
     const { answer, caller: a, callee: b } = exchange(caller, callee);
@@ -80,7 +80,7 @@ describe('codecs', () => {
     expect(accepted(a[0]).remote).toEqual({ host: '127.0.0.1', port: 5000, rtcpPort: 5001, ssrc: null });
   });
 
-  it('may be several in an answer, and under other numbers: we send theirs and receive ours', () => {
+  it('can be several in an answer, with different payload types: we send theirs and receive ours', () => {
     const caller = local(audio({ codecs: [CODECS.PCMU, CODECS.PCMA, CODECS.opus] }));
     const offer = makeOffer(caller);
     const answer = read('m=audio 6000 RTP/AVP 8 120 0 121', 'a=rtpmap:120 opus/48000/2', 'a=rtpmap:121 telephone-event/8000');
@@ -98,13 +98,13 @@ describe('codecs', () => {
     ['rates', { name: 'PCMU', clockRateHz: 16_000 }, false],
     ['channels', { name: 'PCMU', clockRateHz: 8000, channels: 2 }, false],
     ['names', { name: 'PCMX', clockRateHz: 8000 }, false],
-    ['capitals only', { name: 'pcmu', clockRateHz: 8000 }, true],
+    ['case only', { name: 'pcmu', clockRateHz: 8000 }, true],
   ])('that differ in %s', (_, codec, isSame) => {
     const offer = makeOffer(local(audio({ codecs: [{ payloadType: 96, ...codec }] })));
     expect(refusalOf(sent(offer), local(audio()))).toBe(isSame ? 'answered' : 'codec');
   });
 
-  it('of H.264 are the same in one packetization-mode, whatever their level', () => {
+  it('of H.264 match on packetization-mode, regardless of level', () => {
     const offer = read(
       'm=video 6000 RTP/AVP 96 97',
       'a=rtpmap:96 H264/90000',
@@ -118,8 +118,8 @@ describe('codecs', () => {
   });
 });
 
-describe('lines', () => {
-  it('that cannot be had are rejected in their places, with the formats of the offer', () => {
+describe('m-lines', () => {
+  it('that are unsupported are rejected in place, with the formats of the offer', () => {
     const offer = read(
       'm=image 7000 udptl t38',
       'm=audio 7002 RTP/AVP 0',
@@ -152,11 +152,11 @@ describe('lines', () => {
     ['codec', 'm=audio 7000 RTP/AVP 18'],
     ['protocol', 'm=audio 7000 TCP/RTP/AVP 0'],
     ['security', 'm=audio 7000 RTP/SAVP 0'],
-  ])('refuse the whole offer with %s when none is left', (refusal, line) => {
+  ])('cause the whole offer to be rejected with %s if none is acceptable', (refusal, line) => {
     expect(refusalOf(read(line), local(audio()))).toBe(refusal);
   });
 
-  it('that were all given up are no refusal', () => {
+  it('that are all disabled do not cause a rejection', () => {
     const answered = answerOffer(read('m=audio 0 RTP/AVP 0'), local(audio()));
     expect(answered.ok && answered.agreed).toEqual([{ isRejected: true, kind: 'audio', index: 0, reason: 'unused' }]);
   });
@@ -167,12 +167,12 @@ describe('lines', () => {
     ['declined', ['m=audio 0 RTP/AVP 0', 'm=video 0 RTP/AVP 96']],
     ['codec', ['m=audio 6000 RTP/AVP 18', 'm=video 0 RTP/AVP 96']],
     ['protocol', ['m=audio 6000 RTP/SAVP 0', 'm=video 0 RTP/AVP 96']],
-  ])('of an answer that does not fit are refused with %s', (refusal, lines) => {
+  ])('of a mismatched answer are rejected with %s', (refusal, lines) => {
     const caller = local(audio(), video());
     expect(applyAnswer(makeOffer(caller), read(...lines), caller)).toEqual({ ok: false, refusal });
   });
 
-  it('of an answer may be fewer than were offered', () => {
+  it('can be declined in the answer', () => {
     const { caller } = exchange(local(audio(), video()), local(audio()));
     expect(caller.map((media) => (media.isRejected ? media.reason : 'had'))).toEqual(['had', 'declined']);
   });
@@ -192,7 +192,7 @@ describe('directions', () => {
     expect(receiving(mine)).toBe(receiving(a) && sending(b));
   });
 
-  it('do not send to 0.0.0.0, the hold of old', () => {
+  it('treat 0.0.0.0 as the legacy form of hold', () => {
     const answered = answerOffer(read('m=audio 6000 RTP/AVP 0', 'c=IN IP4 0.0.0.0'), local(audio()));
     expect(answered.ok && accepted(answered.agreed[0]).direction).toBe('recvonly');
     expect(answered.ok && answered.answer.media[0]?.direction).toBe('recvonly');
@@ -203,7 +203,7 @@ describe('re-offers', () => {
   const caller = local(audio({ codecs: [CODECS.PCMU, CODECS.opus], srtp: key(1) }), video({ srtp: key(2) }));
   const callee = local(audio({ port: 5000, srtp: key(3) }));
 
-  it('hold and resume with the same formats, keys and places, and count versions up only for changes', () => {
+  it('hold and resume with the same formats, keys and addresses, and increment the version only on changes', () => {
     const { offer } = exchange(caller, callee);
     const hold = makeOffer(held(caller), offer);
     expect(hold).toEqual({
@@ -224,7 +224,7 @@ describe('re-offers', () => {
     expect(held(local(audio({ direction }))).media[0]?.direction).toBe(expected);
   });
 
-  it('of the one who answered keep the agreed numbers and the rejected lines', () => {
+  it('from the answerer keep the agreed payload types and the rejected lines', () => {
     const { answer } = exchange(caller, callee);
     const hold = makeOffer(held(callee), answer);
     expect(hold.media.map(({ port, formats, direction }) => [port, formats, direction])).toEqual([
@@ -246,7 +246,7 @@ describe('re-offers', () => {
     expect(moved.sessionVersion).toBe('2');
   });
 
-  it('count versions of 64 bits', () => {
+  it('increment 64-bit versions', () => {
     const offer = { ...makeOffer(caller), sessionVersion: '9007199254740993' };
     expect(makeOffer(held(caller), offer).sessionVersion).toBe('9007199254740994');
   });
@@ -257,25 +257,25 @@ describe('RTCP', () => {
     [true, true, null],
     [true, false, 5001],
     [false, true, 5001],
-  ])('is multiplexed when both want it: %s and %s', (a, b, rtcpPort) => {
+  ])('is multiplexed only if both sides support it: %s and %s', (a, b, rtcpPort) => {
     const { caller, callee, answer } = exchange(local(audio({ isMuxed: a })), local(audio({ isMuxed: b, port: 5000 })));
     expect([accepted(caller[0]).isMuxed, accepted(callee[0]).isMuxed, answer.media[0]?.isMuxed]).toEqual([a && b, a && b, a && b]);
     expect(accepted(caller[0]).remote.rtcpPort).toBe(rtcpPort);
   });
 
-  it('has its own port where a=rtcp says so', () => {
+  it('uses the port from a=rtcp', () => {
     const { caller } = exchange(local(audio()), local(audio({ port: 5000, rtcpPort: 5555 })));
     expect(accepted(caller[0]).remote.rtcpPort).toBe(5555);
   });
 
-  it('goes to the RTP port where there is no next one', () => {
+  it('uses the RTP port if there is no next port', () => {
     const answered = answerOffer(read('m=audio 65535 RTP/AVP 0'), local(audio()));
     expect(answered.ok && accepted(answered.agreed[0]).remote.rtcpPort).toBeNull();
   });
 });
 
 describe('security', () => {
-  it('crosses the keys, under the tag of the offer', () => {
+  it('exchanges the keys under the tag of the offer', () => {
     const { caller, callee } = exchange(local(audio({ srtp: key(1) })), local(audio({ srtp: key(2) })));
     expect(accepted(caller[0]).srtp).toEqual({ send: key(1), receive: key(2) });
     expect(accepted(callee[0]).srtp).toEqual({ send: key(2), receive: key(1) });
@@ -289,24 +289,24 @@ describe('security', () => {
     ['a short key', ['a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:AAAA']],
     ['a key identifier', [`a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:${inline}|2^31|1:4`]],
     ['session parameters', [`a=crypto:1 AES_CM_128_HMAC_SHA1_80 inline:${inline} UNENCRYPTED_SRTP`]],
-  ])('is not to be had with %s', (_, crypto) => {
+  ])('is rejected with %s', (_, crypto) => {
     expect(refusalOf(secure(...crypto), local(audio({ srtp: key(1) })))).toBe('security');
   });
 
-  it('takes the first line that is spoken here and answers with its tag', () => {
+  it('selects the first supported crypto line and answers with its tag', () => {
     const offer = secure(`a=crypto:1 AES_CM_128_HMAC_SHA1_32 inline:${inline}`, `a=crypto:5 AES_CM_128_HMAC_SHA1_80 inline:${inline}|2^31`);
     const answered = answerOffer(offer, local(audio({ srtp: key(1) })));
     expect(answered.ok && answered.answer.media[0]?.crypto.map(({ tag }) => tag)).toEqual([5]);
   });
 
-  it('is not given up for a plain offer, unless it is optional', () => {
+  it('rejects an unencrypted offer unless SRTP is optional', () => {
     const plain = read('m=audio 6000 RTP/AVP 0');
     expect(refusalOf(plain, local(audio({ srtp: key(1) })))).toBe('security');
     const answered = answerOffer(plain, local(audio({ srtp: key(1), isSrtpOptional: true })));
     expect(answered.ok && [accepted(answered.agreed[0]).srtp, answered.answer.media[0]?.crypto]).toEqual([null, []]);
   });
 
-  it('refuses an answer with another tag or without a key', () => {
+  it('rejects an answer with a different tag or without a key', () => {
     const caller = local(audio({ srtp: key(1) }));
     for (const crypto of [[], [`a=crypto:2 AES_CM_128_HMAC_SHA1_80 inline:${inline}`]]) {
       expect(applyAnswer(makeOffer(caller), secure(...crypto), caller)).toEqual({ ok: false, refusal: 'security' });
@@ -314,7 +314,7 @@ describe('security', () => {
   });
 });
 
-describe('what is told besides', () => {
+describe('other attributes', () => {
   it('SSRCs and packet times reach the other side', () => {
     const { caller, callee } = exchange(
       local(audio({ ssrc: 11, cname: 'a@h', ptimeMs: 30 })),
@@ -328,12 +328,12 @@ describe('what is told besides', () => {
     [true, false],
     [false, true],
     [false, false],
-  ])('digits are agreed by both or neither: %s and %s', (a, b) => {
+  ])('DTMF is used only if both sides support it: %s and %s', (a, b) => {
     const { caller, callee } = exchange(local(audio({ dtmf: a })), local(audio({ dtmf: b })));
     expect([accepted(caller[0]).dtmfPayloadType, accepted(callee[0]).dtmfPayloadType]).toEqual([null, null]);
   });
 
-  it('events get numbers that no codec has', () => {
+  it('telephone events get payload types that no codec uses', () => {
     const codecs = [{ ...CODECS.opus, payloadType: 101 }, CODECS.PCMU, { payloadType: 102, name: 'G722', clockRateHz: 8000 }];
     expect(makeOffer(local(audio({ codecs }))).media[0]?.dtmf).toEqual([
       { payloadType: 103, clockRateHz: 8000 },

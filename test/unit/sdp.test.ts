@@ -1,4 +1,4 @@
-// Session descriptions: what is read out of them and what is refused, by table; and the exact text that is written.
+// Table tests for parsing and rejecting session descriptions, and the exact text that is written.
 
 import { describe, expect, it } from 'vitest';
 import { type MediaDescription, parseSdp, SDP_CHARACTERS_MAX, type SessionDescription, writeSdp } from '../../node/wire/sdp.ts';
@@ -18,7 +18,7 @@ const failureOf = (sdp: string): string => {
 };
 
 describe('reading', () => {
-  it('takes everything of a usual offer', () => {
+  it('parses every field of a typical offer', () => {
     const sdp = text(
       'm=audio 49170 RTP/AVP 111 0 101',
       'a=rtpmap:111 opus/48000/2',
@@ -62,13 +62,13 @@ describe('reading', () => {
     });
   });
 
-  it('knows static formats without rtpmap, and passes over dynamic ones without, strange numbers and repetitions', () => {
+  it('recognizes static formats without rtpmap, and skips unmapped, invalid and duplicate payload types', () => {
     const { codecs, formats } = line('m=audio 9000 RTP/AVP 8 9 0 96 200 x 8 18', 'a=rtpmap:97 PCMU/8000');
     expect(codecs.map(({ name }) => name)).toEqual(['PCMA', 'G722', 'PCMU', 'G729']);
     expect(formats).toBe('8 9 0 96 200 x 8 18');
   });
 
-  it('keeps lines of every kind and protocol in their places', () => {
+  it('keeps m-lines of every kind and protocol in order', () => {
     const { media } = description(
       text(
         'm=application 9 UDP/DTLS/SCTP webrtc-datachannel',
@@ -87,21 +87,21 @@ describe('reading', () => {
   });
 
   it.each([
-    ['the c= line of the line', ['m=audio 9000 RTP/AVP 0', 'c=IN IP6 2001:db8::1'], '2001:db8::1'],
-    ['the c= line of the session', ['m=audio 9000 RTP/AVP 0'], '192.0.2.1'],
-    ['the old hold', ['m=audio 9000 RTP/AVP 0', 'c=IN IP4 0.0.0.0'], '0.0.0.0'],
-    ['a name', ['m=audio 9000 RTP/AVP 0', 'c=IN IP4 media.example.com'], 'media.example.com'],
+    ['the media-level c= line', ['m=audio 9000 RTP/AVP 0', 'c=IN IP6 2001:db8::1'], '2001:db8::1'],
+    ['the session-level c= line', ['m=audio 9000 RTP/AVP 0'], '192.0.2.1'],
+    ['a legacy hold', ['m=audio 9000 RTP/AVP 0', 'c=IN IP4 0.0.0.0'], '0.0.0.0'],
+    ['a host name', ['m=audio 9000 RTP/AVP 0', 'c=IN IP4 media.example.com'], 'media.example.com'],
   ])('takes the address from %s', (_, lines, host) => {
     expect(line(...lines).host).toBe(host);
   });
 
-  it('takes the direction of the session where a line has none', () => {
+  it('uses the session direction if an m-line has none', () => {
     const { media } = description(text('a=inactive', 'm=audio 9000 RTP/AVP 0', 'm=audio 9002 RTP/AVP 0', 'a=recvonly'));
     expect(media.map(({ direction }) => direction)).toEqual(['inactive', 'recvonly']);
     expect(line('m=audio 9000 RTP/AVP 0').direction).toBe('sendrecv');
   });
 
-  it('reads LF alone as the end of a line, numbers of 64 bits, and passes over what it does not know', () => {
+  it('accepts bare LF line endings and 64-bit numbers, and skips unknown lines', () => {
     const sdp =
       'v=0\no=- 18446744073709551615 9007199254740993 IN IP4 1.2.3.4\ns=x\nx=?\nm=audio 5000 RTP/AVP 0\nc=IN IP4 1.2.3.4\na=what:ever\nb=AS:64\n\nrubbish';
     expect(description(sdp)).toMatchObject({ sessionId: '18446744073709551615', sessionVersion: '9007199254740993', host: '1.2.3.4' });
@@ -119,13 +119,13 @@ describe('reading', () => {
     expect(Buffer.from(crypto?.keyAndSalt ?? []).toString('base64')).toBe('PS1uQCVeeCFCanVmcjkpPywjNWhcYD0mXXtxaVBR');
   });
 
-  it('leaves out keys that it cannot read', () => {
+  it('skips malformed keys', () => {
     const keys = ['uri:https://x', 'inline:', 'inline:!!!!', 'inline:abcd;inline:efgh', 'inline:abcd|2^', 'inline:abcd|x:y'];
     expect(line('m=audio 9000 RTP/SAVP 0', ...keys.map((key, tag) => `a=crypto:${tag} AES_CM_128_HMAC_SHA1_80 ${key}`)).crypto).toEqual([]);
   });
 });
 
-describe('refused', () => {
+describe('rejected', () => {
   it.each([
     ['garbage', ''],
     ['garbage', 'hello'],
@@ -153,13 +153,13 @@ describe('refused', () => {
     expect(failureOf(sdp)).toBe(kind);
   });
 
-  it('does not miss an address on a line that is rejected anyway', () => {
+  it('does not require an address on a rejected m-line', () => {
     expect(failureOf(text('m=audio 0 RTP/AVP 0').replace('c=IN IP4 192.0.2.1\r\n', ''))).toBe('read');
   });
 });
 
 describe('writing', () => {
-  it('has the lines of RFC 8866 in their order', () => {
+  it('writes the lines in the order of RFC 8866', () => {
     const audio = line('m=audio 4000 RTP/SAVP 8 101', 'a=rtpmap:101 telephone-event/8000', 'c=IN IP6 ::1');
     const media: MediaDescription = {
       ...audio,

@@ -1,4 +1,4 @@
-// The load shape by tables: what each stage makes of the level before it, and what the curve says at a moment.
+// Table tests for load shapes: the effect of each stage on the previous level, and the value of the curve at a given time.
 
 import { describe, expect, it } from 'vitest';
 import { evenPoints, forEachArrival, poissonPoints } from '../../node/plan/arrivals.ts';
@@ -42,7 +42,7 @@ describe('stages', () => {
       ],
     ],
     [
-      'step without length only sets the level',
+      'step without a duration only sets the level',
       [
         { kind: 'step', to: 5, forMs: 0 },
         { kind: 'hold', forMs: S },
@@ -53,7 +53,7 @@ describe('stages', () => {
       ],
     ],
     [
-      'spike returns to the level before',
+      'spike returns to the previous level',
       [
         { kind: 'step', to: 10, forMs: S },
         { kind: 'spike', to: 110, overMs: S, forMs: 2 * S },
@@ -69,7 +69,7 @@ describe('stages', () => {
       ],
     ],
     [
-      'sawtooth falls at once and stays low',
+      'sawtooth drops immediately and stays low',
       [
         { kind: 'sawtooth', low: 2, high: 10, periodMs: 4 * S, times: 2 },
         { kind: 'hold', forMs: S },
@@ -89,7 +89,7 @@ describe('stages', () => {
     expect(expected.map(([atMs]) => [atMs, Math.round(levelAt(segments, atMs) * 1e6) / 1e6])).toEqual(expected);
   });
 
-  it('knows its end and its peak', () => {
+  it('computes the end and the peak', () => {
     const segments = segmentsOf([
       { kind: 'ramp', to: 4, overMs: S },
       { kind: 'spike', to: 9, overMs: S, forMs: 0 },
@@ -105,25 +105,25 @@ describe('stages', () => {
     [1.000001, 2],
     [3 * 0.1 * 10, 3],
     [200.0000000001, 200],
-  ])('level %d wants %d slots', (level, slots) => {
+  ])('level %d needs %d slots', (level, slots) => {
     expect(wantedSlots(level)).toBe(slots);
   });
 });
 
-describe('scale orders', () => {
+describe('scale commands', () => {
   const flat: Segment[] = [{ fromMs: 0, toMs: 10 * S, fromLevel: 10, toLevel: 10 }];
-  it('multiply the planned curve from their moment on and do not pile up', () => {
+  it('multiply the planned curve from their time on and do not compound', () => {
     const scaled = scaledSegments(flat, [
       { group: '*', factor: 2, atMs: 2 * S },
       { group: '*', factor: 3, atMs: 4 * S },
     ]);
     expect([0, 1999, 2000, 3999, 4000, 9999].map((atMs) => levelAt(scaled, atMs))).toEqual([10, 10, 20, 20, 30, 30]);
   });
-  it('keep the length and cut within a ramp', () => {
+  it('keep the duration and split a ramp', () => {
     const scaled = scaledSegments(segmentsOf([{ kind: 'ramp', to: 10, overMs: 10 * S }]), [{ group: '*', factor: 0.5, atMs: 4 * S }]);
     expect([endOf(scaled), levelAt(scaled, 3999.999), levelAt(scaled, 4000), levelAt(scaled, 8000)]).toEqual([10 * S, 3.999999, 2, 4]);
   });
-  it('concern a group by its name or *, in order of time, the later given last', () => {
+  it('apply to a group by name or *, ordered by time and then by submission', () => {
     const orders = [
       { group: 'a', factor: 3, atMs: 5 },
       { group: 'b', factor: 9, atMs: 1 },
@@ -144,7 +144,7 @@ describe('arrivals', () => {
     expect(starts([{ fromMs: 0, toMs: 2 * S, fromLevel: 2, toLevel: 2 }], evenPoints)).toEqual([0, 500, 1000, 1500]);
   });
   it('even arrivals on a ramp follow the square root', () => {
-    // rate 0 to 2 per second over 2 s: cumulative t^2 / 2, so arrival i is at sqrt(2 i).
+    // The rate rises from 0 to 2 per second over 2 s. The cumulative count is t^2 / 2, so arrival i is at sqrt(2 i).
     const [first, second, ...others] = starts([{ fromMs: 0, toMs: 2 * S, fromLevel: 0, toLevel: 2 }], evenPoints);
     expect([first, others]).toEqual([0, []]);
     expect(second).toBeCloseTo(Math.sqrt(2) * S, 6);
@@ -156,17 +156,17 @@ describe('arrivals', () => {
     ]);
     expect(starts(segments, evenPoints)).toEqual([S]);
   });
-  it('Poisson arrivals are the same for the same seed, others for another, and about as many as asked', () => {
+  it('Poisson arrivals depend only on the seed and have the expected count', () => {
     const flat: Segment[] = [{ fromMs: 0, toMs: 100 * S, fromLevel: 100, toLevel: 100 }];
     const one = starts(flat, poissonPoints(1, 0));
     expect(one).toEqual(starts(flat, poissonPoints(1, 0)));
     expect(one).not.toEqual(starts(flat, poissonPoints(2, 0)));
-    // 10,000 expected, standard deviation 100: five of them either side.
+    // The expected count is 10,000 with a standard deviation of 100. The tolerance is five standard deviations.
     expect(Math.abs(one.length - 10_000)).toBeLessThan(500);
     const gaps = one.slice(1).map((at, index) => at - one[index]!);
     const mean = gaps.reduce((sum, gap) => sum + gap, 0) / gaps.length;
     const variance = gaps.reduce((sum, gap) => sum + (gap - mean) ** 2, 0) / gaps.length;
-    // Exponential gaps: standard deviation equals the mean.
+    // For exponential gaps, the standard deviation equals the mean.
     expect(Math.sqrt(variance) / mean).toBeGreaterThan(0.9);
     expect(Math.sqrt(variance) / mean).toBeLessThan(1.1);
   });

@@ -1,4 +1,4 @@
-// What a phone makes of the values in a person's table: requests that a SIP server can read, and keys that it has.
+// Tests how the SIP endpoint turns values from a data file into valid SIP requests and DTMF digits.
 
 import { expect, it } from 'vitest';
 import { compileSip } from '../../node/endpoints/sip/compile.ts';
@@ -21,7 +21,7 @@ const values = {
   'meeting.host': 'bridge.example.test',
 };
 
-it('writes users, numbers, PINs and lines as they are meant', () => {
+it('normalizes users, phone numbers, PINs and header values', () => {
   const { from, call, displayName, headers, behavior } = compileSip(options);
   expect(from.render(values)).toBe('sip:ann%40corp.test@example.test');
   expect(call?.render(values)).toBe('sip:+491711234567@bridge.example.test');
@@ -31,7 +31,7 @@ it('writes users, numbers, PINs and lines as they are meant', () => {
   expect(behavior.steps.map((step) => (step.kind === 'dtmf' ? step.digits.render(values) : step.kind))).toEqual(['123456789', 'talk']);
 });
 
-it('takes a whole URI from a table as it stands there', () => {
+it('uses a complete URI from a data file unchanged', () => {
   const whole = (call: string): string | undefined =>
     compileSip({ ...options, call }).call?.render({ 'data.uri': 'sip:a b@h', 'data.rest': 'ann@h;x=1', 'data.phone': '+49 171 1' });
   expect(whole('${data.uri}')).toBe('sip:a b@h');

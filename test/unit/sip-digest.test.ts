@@ -1,4 +1,4 @@
-// Digest authentication against the RFCs' own figures, between our client and our server, and on text that is none.
+// Tests digest authentication against the examples of the RFCs, between our client and server, and with malformed input.
 
 import { describe, expect, it } from 'vitest';
 import { authenticationInfo, createDigestClient, isAuthorized, passwordHash, strongestChallenge } from '../../node/wire/sip/digest.ts';
@@ -17,11 +17,11 @@ import { sipBytes, unauthorized } from '../support/sip-samples.ts';
 
 function challengeOf(text: string): DigestChallenge {
   const challenge = parseChallenge(text);
-  if (challenge === null) throw new Error(`no challenge: ${text}`);
+  if (challenge === null) throw new Error(`not a challenge: ${text}`);
   return challenge;
 }
 
-describe('the figures of', () => {
+describe('the test vectors of', () => {
   const mufasa = 'realm="testrealm@host.com", nonce="dcd98b7102dd2f0e8b11d0f600bfb0c093", opaque="5ccc069c403ebaf9f0171e9517f40e41"';
   const circle =
     'realm="http-auth@example.org", nonce="7ypf/xlj9XXwfDPEoM4URrv/xwf94BcCAzFZH4GiTo0v", opaque="FQhe/qaU925kfnzjCev0ciny7QMkPqMAFRtzCUYo5tdS"';
@@ -52,7 +52,7 @@ describe('the figures of', () => {
 });
 
 describe('challenges', () => {
-  it('are chosen by strength, the first of equals', () => {
+  it('are chosen by strength, and the first wins a tie', () => {
     const choose = (...challenges: string[]) => {
       const fields = challenges.map((text) => `WWW-Authenticate: ${text}`).join('\r\n');
       const result = parseSip(sipBytes(unauthorized.replace(/WWW-Auth.*\r\nWWW-Auth.*/, fields)));
@@ -66,7 +66,7 @@ describe('challenges', () => {
     expect(choose('NTLM x')).toBeNull();
   });
 
-  it('are read in any form', () => {
+  it('are parsed regardless of case and spacing', () => {
     expect(parseChallenge('dIGEST Realm = "a \\"b\\", c" ,, NONCE="n",stale=TRUE,qop=auth , x=y, algorithm="sha-256"')).toEqual({
       realm: 'a \\"b\\", c',
       nonce: 'n',
@@ -87,7 +87,7 @@ describe('challenges', () => {
       'Digest realm',
     ],
     ['Digest realm="r", nonce="n", qop="auth-conf"', 'Digest realm="r", nonce="n", algorithm=MD6'],
-  ])('are not %j ...', (...texts) => {
+  ])('are rejected: %j ...', (...texts) => {
     expect(texts.filter((text) => parseChallenge(text) !== null)).toEqual([]);
   });
 });
@@ -127,7 +127,7 @@ describe('client and server', () => {
     expect(info !== null && client.isProven({ ...info, responseAuth: 'ff' }, asked, body)).toBe(false);
   });
 
-  it('count each request with a nonce, and begin again with the next', () => {
+  it('increment the nonce count for each request, and reset it for a new nonce', () => {
     const client = createDigestClient({ challenge: challenge('SHA-256', ['auth']), username: 'u', password, cnonce: 'c' });
     const seen = [client.authorize('A', 'sip:x'), client.authorize('A', 'sip:x')];
     client.renew('n1');
@@ -142,12 +142,12 @@ describe('client and server', () => {
     expect(client.isProven({ nextNonce: null, responseAuth: null }, seen[0] ?? client.authorize('A', 'sip:x'))).toBeNull();
   });
 
-  it('tell the server which body is meant only where asked to', () => {
+  it('prefer auth to auth-int', () => {
     const both = createDigestClient({ challenge: challenge('MD5', ['auth-int', 'auth']), username: 'u', password, cnonce: 'c' });
     expect(both.authorize('A', 'sip:x').qop).toBe('auth');
   });
 
-  it('let no value out of its quotes', () => {
+  it('reject values that would escape their quotes', () => {
     expect(() => formatChallenge({ ...challenge('MD5', []), realm: 'a", qop="auth' })).toThrow('quoted text');
     expect(() => formatChallenge({ ...challenge('MD5', []), nonce: 'a\\' })).toThrow('quoted text');
   });
@@ -156,7 +156,7 @@ describe('client and server', () => {
 describe('credentials', () => {
   const good = 'Digest username="u", realm="r", nonce="n", uri="sip:x", response="0123456789abcdef0123456789ABCDEF"';
 
-  it('are read', () => {
+  it('are parsed', () => {
     expect(parseCredentials(good)).toMatchObject({
       username: 'u',
       response: '0123456789abcdef0123456789abcdef',
@@ -169,17 +169,17 @@ describe('credentials', () => {
 
   it.each([
     ['another scheme', good.replace('Digest', 'Bearer')],
-    ['no name', good.replace('username', 'user')],
-    ['a response that is none', good.replace('0123', 'xyz!')],
-    ['a count of seven digits', `${good}, qop=auth, nc=0000001, cnonce="c"`],
+    ['no user name', good.replace('username', 'user')],
+    ['an invalid response', good.replace('0123', 'xyz!')],
+    ['a seven-digit nonce count', `${good}, qop=auth, nc=0000001, cnonce="c"`],
     ['no cnonce', `${good}, qop=auth, nc=00000001`],
     ['an unknown qop', `${good}, qop=auth-x, nc=00000001, cnonce="c"`],
     ['an unknown algorithm', `${good}, algorithm=MD9`],
-  ])('are not: %s', (_what, text) => {
+  ])('are rejected: %s', (_what, text) => {
     expect(parseCredentials(text)).toBeNull();
   });
 
-  it('of a server may say nothing', () => {
+  it('allow an Authentication-Info header without nextnonce or rspauth', () => {
     expect(parseAuthenticationInfo('qop=auth')).toEqual({ nextNonce: null, responseAuth: null });
     expect(parseAuthenticationInfo('nextnonce')).toBeNull();
   });
