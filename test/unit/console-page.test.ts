@@ -294,7 +294,7 @@ describe('annotations', () => {
     const marks = marksOf(events);
     const at = (ms: number): string[] => marksAt(marks, ms, 100).map(({ kind }) => kind);
     expect([at(950), at(1200), at(3000), at(4001), at(9000)]).toEqual([['leave'], [], ['fault'], [], ['threshold']]);
-    expect(marks.map((mark) => lengthOf(mark, 10_000))).toEqual(['', '2.00 s', '4.00 s, lasting']);
+    expect(marks.map((mark) => lengthOf(mark, 10_000))).toEqual(['', '2.00 s', '4.00 s, ongoing']);
   });
 });
 
