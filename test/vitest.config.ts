@@ -1,8 +1,10 @@
-// Vitest for the whole repository. Tests are found by their name (`*.test.ts`) under test/ and run in forked processes
-// on the Node that started vitest (the pinned Node 24). There are three projects. `quick` computes: its files share a few
-// processes, because a fresh one costs more than most of them. `real` starts programs, opens ports and waits for them:
-// each file has a process of its own, and there are more of them than cores, since they mostly wait. `alone` comes last,
-// when nothing else runs. The reporter that prints the count line is added by tools/run-tests.ts.
+// Vitest configuration for the whole repository. Tests are the `*.test.ts` files under test/, and run in forked
+// processes on the Node that started Vitest (the pinned Node 24). tools/run-tests.ts adds the reporter that prints the
+// count line.
+//
+// There are three projects. `quick` is CPU-bound: its files share a few processes, because starting one costs more than
+// most of these tests. `real` starts programs and opens ports: each file has its own process, with more processes than
+// cores because they mostly wait. `alone` runs last, when nothing else is running.
 
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
@@ -10,10 +12,10 @@ import { LongestFirst } from './support/longest-first.ts';
 
 const computing = ['test/tidy.test.ts', 'test/{golden,property,sim,unit}/**/*.test.ts'];
 
-/** What a run, and a viewer on a slow line, say of a machine that they have to themselves. */
+/** Tests whose timing assertions need an otherwise idle machine: a full run, and a viewer on a slow link. */
 const alone = ['test/integration/run.test.ts', 'test/integration/hls-oracle.test.ts'];
 
-/** Minutes with real browsers, media servers and whole swarms, for `npm run test:long`. */
+/** Tests that take minutes with real browsers, media servers and whole swarms, for `npm run test:long`. */
 const long = ['test/long/*.test.ts'];
 
 export default defineConfig({
@@ -25,7 +27,8 @@ export default defineConfig({
     testTimeout: 30_000,
     hookTimeout: 60_000,
     teardownTimeout: 10_000,
-    // A page that has a core to itself answers in a tenth of this; on a busy machine a second is not enough
+    // A page on an idle core responds in a tenth of this time, but on a busy machine the default of one second is too
+    // short.
     expect: { poll: { timeout: 15_000 } },
     allowOnly: false,
     passWithNoTests: false,

@@ -1,12 +1,12 @@
-// SIP on a stream: the same messages whatever the pieces, keep-alives, faults that are passed over and faults that end
-// it, and bounded memory.
+// Tests SIP framing on a stream: the same messages for any chunk size, keep-alives, recoverable and fatal errors, and
+// bounded memory.
 
 import { describe, expect, it } from 'vitest';
 import { createSipFramer, type SipFramer, type SipFramerInit } from '../../node/wire/sip/framing.ts';
 import { HEAD_BYTES_MAX } from '../../node/wire/sip/head.ts';
 import { bye, invite, inviteOk, register, sipSamples } from '../support/sip-samples.ts';
 
-/** What a framer tells, as text in order. */
+/** Creates a framer whose events are recorded as text, in order. */
 function listen(init: Partial<SipFramerInit> = {}): { framer: SipFramer; heard: string[]; push: (text: string, size?: number) => void } {
   const heard: string[] = [];
   const framer = createSipFramer({
@@ -20,7 +20,7 @@ function listen(init: Partial<SipFramerInit> = {}): { framer: SipFramer; heard: 
     for (let at = 0; at < bytes.length; at += size) {
       const piece = Buffer.from(bytes.subarray(at, at + size));
       framer.push(piece);
-      // A socket's buffer is used again.
+      // Overwrite the chunk, because a socket reuses its buffer.
       piece.fill(0x2e);
     }
   }
@@ -32,14 +32,14 @@ const story = `${invite}\r\n\r\n${inviteOk}\r\n${bye}${register}`;
 const told = [`request INVITE ${bodyBytes}`, 'ping', `response INVITE ${bodyBytes}`, 'request BYE 0', 'request REGISTER 0'];
 
 describe('messages', () => {
-  it.each([1, 2, 3, 7, 100, 1000, 1_000_000])('in pieces of %d bytes', (size) => {
+  it.each([1, 2, 3, 7, 100, 1000, 1_000_000])('in chunks of %d bytes', (size) => {
     const { heard, push, framer } = listen();
     push(story, size);
     expect(heard).toEqual(told);
     expect(framer.pendingBytes()).toBe(0);
   });
 
-  it('wait for the rest of their head and body', () => {
+  it('are buffered until their headers and body are complete', () => {
     const { heard, push, framer } = listen();
     push(invite.slice(0, 200));
     expect(framer.pendingBytes()).toBe(200);
@@ -49,7 +49,7 @@ describe('messages', () => {
     expect([heard, framer.pendingBytes()]).toEqual([[`request INVITE ${bodyBytes}`, 'request BYE 0'], 3]);
   });
 
-  it('are whole whatever the line ends between them', () => {
+  it('are parsed regardless of the CRLFs between them', () => {
     const { heard, push } = listen({ onPing: () => {} });
     push(sipSamples.join('\r\n\r\n\r\n\r\n\r\n'), 11);
     expect(heard).toHaveLength(sipSamples.length);
@@ -57,7 +57,7 @@ describe('messages', () => {
 });
 
 describe('keep-alives', () => {
-  it('are answered by pairs, in any pieces', () => {
+  it('are reported for each double CRLF, for any chunk size', () => {
     const { heard, push, framer } = listen();
     push('\r\n');
     expect(heard).toEqual([]);
@@ -65,7 +65,7 @@ describe('keep-alives', () => {
     expect([heard, framer.pendingBytes()]).toEqual([['ping', 'ping'], 0]);
   });
 
-  it('do not add up over a message', () => {
+  it('are not formed from CRLFs on both sides of a message', () => {
     const { heard, push } = listen();
     push(`\r\n${bye}\r\n${bye}\r\n`);
     expect(heard).toEqual(['request BYE 0', 'request BYE 0']);
@@ -75,7 +75,7 @@ describe('keep-alives', () => {
 describe('faults', () => {
   const faulty = invite.replace('CSeq: 1', 'CSeq: x');
 
-  it('within a message that has its end are passed over', () => {
+  it('in a message of known length are skipped', () => {
     const { heard, push } = listen();
     push(`${faulty}${bye}`, 50);
     expect(heard).toEqual(['cseq 400', 'request BYE 0']);
@@ -87,9 +87,9 @@ describe('faults', () => {
     ['two lengths', invite.replace('Content-Length', 'l: 0\r\nContent-Length'), 'duplicate-header 400 dead'],
     ['a message over the limit', invite.replace(/Content-Length: \d+/, 'l: 300000'), 'too-large 413 dead'],
     ['garbage', 'EHLO me\r\n\r\n', 'garbage null dead'],
-    ['headers without end', `INVITE sip:a SIP/2.0\r\n${'X: y\r\n'.repeat(11_000)}`, 'too-large null dead'],
-    ['a head over the limit', bye.replace('Reason', `X: ${'y'.repeat(HEAD_BYTES_MAX)}\r\nReason`), 'too-large null dead'],
-  ])('without a known end are the last: %s', (_what, text, last) => {
+    ['unterminated headers', `INVITE sip:a SIP/2.0\r\n${'X: y\r\n'.repeat(11_000)}`, 'too-large null dead'],
+    ['headers over the limit', bye.replace('Reason', `X: ${'y'.repeat(HEAD_BYTES_MAX)}\r\nReason`), 'too-large null dead'],
+  ])('in a message of unknown length are fatal: %s', (_what, text, last) => {
     for (const size of [64, 1_000_000]) {
       const { heard, push, framer } = listen();
       push(`${bye}${text}${bye}`, size);
@@ -98,7 +98,7 @@ describe('faults', () => {
     }
   });
 
-  it('keep no more than the limit and one piece', () => {
+  it('buffer at most the limit plus one chunk', () => {
     const { push, framer } = listen({ bytesMax: 2000 });
     push(invite.replace(/Content-Length: \d+/, 'Content-Length: 1200'));
     let most = 0;

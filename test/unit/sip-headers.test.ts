@@ -1,5 +1,5 @@
-// Structured header values: lists, contacts, timers, reliability; and what a server refuses beyond the
-// torture cases.
+// Tests structured header values (lists, contacts, session timers and reliable provisional responses), and the requests
+// that a server rejects beyond the torture cases.
 
 import { describe, expect, it } from 'vitest';
 import { formatAddress } from '../../node/wire/sip/address.ts';
@@ -22,7 +22,7 @@ import { parseSip } from '../../node/wire/sip/parse.ts';
 import { requestProblem, type ServerCapabilities } from '../../node/wire/sip/request-check.ts';
 import { register, sipBytes, sipText } from '../support/sip-samples.ts';
 
-/** An OPTIONS (or other method) with these headers. */
+/** Builds an OPTIONS request, or another method, with these headers. */
 function request(lines: readonly string[], { method = 'OPTIONS', uri = 'sip:a@b.example', body = '' } = {}): SipRequest {
   const head = ['Via: SIP/2.0/UDP h;branch=z9hG4bK1', 'From: <sip:c@d>;tag=1', 'To: <sip:a@b>', 'Call-ID: 1', `CSeq: 1 ${method}`];
   const result = parseSip(sipBytes(sipText([`${method} ${uri} SIP/2.0`, ...head, ...lines], body)));
@@ -31,21 +31,21 @@ function request(lines: readonly string[], { method = 'OPTIONS', uri = 'sip:a@b.
 }
 
 describe('lists', () => {
-  it('are split at commas outside quotes and brackets, over all fields', () => {
+  it('are split at commas outside quotes and brackets, across all header fields', () => {
     const message = request(['Route: <sip:a,b;lr>, "x, \\" y" <sip:c> ,,', 'X: 1', 'Route: <sip:d>;p="q,r", <sip:e']);
     expect(headerValues(message, 'route')).toEqual(['<sip:a,b;lr>', '"x, \\" y" <sip:c>', '<sip:d>;p="q,r"', '<sip:e']);
     expect(headerValues(message, 'path')).toEqual([]);
     expect(headerValues(request(['Route: a, "open, b']), 'route')).toEqual(['a', '"open, b']);
   });
 
-  it('of tokens are sets, methods with their case', () => {
+  it('of tokens are sets, in which only methods are case-sensitive', () => {
     const message = request(['k: 100REL, Timer', 'Allow: INVITE, ack', 'Allow:']);
     expect([...tokenList(message, 'supported')]).toEqual(['100rel', 'timer']);
     expect([...tokenList(message, 'allow')]).toEqual(['INVITE', 'ack']);
   });
 });
 
-it('numbers and addresses: absent, malformed, there', () => {
+it('numbers and addresses: absent, malformed or valid', () => {
   const message = request(['Expires: 0060', 'Max-Forwards: 300', 'RSeq: -1', 'Refer-To: "x" <sip:r@s>', 'Reply-To: x']);
   expect(['expires', 'rseq', 'min-expires'].map((name) => numberHeader(message, name))).toEqual([60, null, undefined]);
   expect(numberHeader(message, 'max-forwards', 255)).toBeNull();
@@ -65,13 +65,13 @@ describe('contacts', () => {
     expect(contacts()).toEqual([]);
   });
 
-  it('are a star alone, or malformed', () => {
+  it('may be a wildcard only if it is the sole value', () => {
     expect(contacts('Contact: *')).toBe('*');
     expect(contacts('Contact: *, <sip:a@b>')).toBeNull();
     expect(contacts('Contact: <sip:a@b')).toBeNull();
   });
 
-  it('are written', () => {
+  it('are formatted', () => {
     const parameters = new Map([
       ['q', '0.5'],
       ['expires', '300'],
@@ -107,14 +107,14 @@ describe('values', () => {
     expect(parse(text)).toEqual(value);
   });
 
-  it('are written as they are read', () => {
+  it('are formatted in the syntax that is parsed', () => {
     expect(formatRAck({ rseq: 1, cseq: 2, method: 'INVITE' })).toBe('1 2 INVITE');
     expect(formatSessionExpires({ seconds: 90, refresher: 'uac' })).toBe('90;refresher=uac');
     expect(formatSessionExpires({ seconds: 90, refresher: null })).toBe('90');
   });
 });
 
-describe('what a server refuses', () => {
+describe('request validation', () => {
   const capabilities: ServerCapabilities = {
     role: 'endpoint',
     methods: ['INVITE', 'OPTIONS', 'CANCEL', 'REGISTER', 'INFO'],
@@ -128,44 +128,44 @@ describe('what a server refuses', () => {
   const type = 'Content-Type: application/sdp';
 
   it.each([
-    ['nothing of a plain request', [], {}, undefined],
-    ['a malformed Request-URI', [], { uri: 'sip:a@b:x' }, 400],
-    ['a malformed Contact URI', ['Contact: <sip:a@b;>'], {}, 400],
-    ['a star outside REGISTER', ['Contact: *'], {}, 400],
-    ['nothing of a star in it', ['Contact: *'], { method: 'REGISTER' }, undefined],
-    ['a method that it does not serve', [], { method: 'BYE' }, 405],
-    ['a method that nobody knows', [], { method: 'bye' }, 501],
-    ['a scheme', [], { uri: 'sips:a@b' }, 416],
-    ['an extension', ['Require: timer, x'], {}, 420],
-    ['nothing of what it can', ['Require: Timer'], {}, undefined],
-    ['nothing of what a proxy should do', ['Proxy-Require: x'], {}, undefined],
-    ['nothing of a CANCEL', ['Require: x'], { method: 'CANCEL' }, undefined],
-    ['nothing of an ACK', ['Require: x', 'Contact: *'], { method: 'ACK' }, undefined],
-    ['a body without type', [], sdp, 400],
-    ['a body of a malformed type', ['Content-Type: sdp'], sdp, 400],
-    ['a body of another type', ['Content-Type: text/plain'], sdp, 415],
-    ['an encoded body', [type, 'Content-Encoding: gzip'], sdp, 415],
-    ['nothing of a body that may be ignored', ['Content-Type: x/y', 'Content-Disposition: session;handling=optional'], sdp, undefined],
-    ['nothing of a body that it reads', ['c: Application/SDP', 'e: identity'], sdp, undefined],
-    ['an answer that nobody wants', ['Accept: text/plain;q=1', type], sdp, 406],
-    ['an answer where none is taken', ['Accept:', type], sdp, 406],
-    ['nothing where anything is taken', ['Accept: text/plain, */*', type], sdp, undefined],
-    ['nothing of an Accept in OPTIONS', ['Accept: text/plain'], {}, undefined],
+    ['accepts a plain request', [], {}, undefined],
+    ['rejects a malformed Request-URI', [], { uri: 'sip:a@b:x' }, 400],
+    ['rejects a malformed Contact URI', ['Contact: <sip:a@b;>'], {}, 400],
+    ['rejects a wildcard Contact outside REGISTER', ['Contact: *'], {}, 400],
+    ['accepts a wildcard Contact in REGISTER', ['Contact: *'], { method: 'REGISTER' }, undefined],
+    ['rejects an unsupported method', [], { method: 'BYE' }, 405],
+    ['rejects an unknown method', [], { method: 'bye' }, 501],
+    ['rejects an unsupported scheme', [], { uri: 'sips:a@b' }, 416],
+    ['rejects an unsupported extension', ['Require: timer, x'], {}, 420],
+    ['accepts a supported extension', ['Require: Timer'], {}, undefined],
+    ['ignores Proxy-Require', ['Proxy-Require: x'], {}, undefined],
+    ['ignores Require in a CANCEL', ['Require: x'], { method: 'CANCEL' }, undefined],
+    ['never rejects an ACK', ['Require: x', 'Contact: *'], { method: 'ACK' }, undefined],
+    ['rejects a body without a type', [], sdp, 400],
+    ['rejects a body with a malformed type', ['Content-Type: sdp'], sdp, 400],
+    ['rejects a body of an unsupported type', ['Content-Type: text/plain'], sdp, 415],
+    ['rejects an encoded body', [type, 'Content-Encoding: gzip'], sdp, 415],
+    ['accepts an optional body of any type', ['Content-Type: x/y', 'Content-Disposition: session;handling=optional'], sdp, undefined],
+    ['accepts a supported body', ['c: Application/SDP', 'e: identity'], sdp, undefined],
+    ['rejects an Accept without SDP', ['Accept: text/plain;q=1', type], sdp, 406],
+    ['rejects an empty Accept', ['Accept:', type], sdp, 406],
+    ['accepts a wildcard Accept', ['Accept: text/plain, */*', type], sdp, undefined],
+    ['ignores Accept in OPTIONS', ['Accept: text/plain'], {}, undefined],
   ] as const)('%s', (_what, lines, options, status) => {
     expect(problem(lines, options)?.status).toBe(status);
   });
 
-  it('a proxy: neither methods nor bodies, but hops', () => {
+  it('a proxy checks Max-Forwards, but not methods or bodies', () => {
     const proxy = { role: 'proxy' } as const;
     expect(problem(['Require: x', 'Content-Type: x/y', 'Max-Forwards: 1'], { method: 'WEAVE', body: 'x' }, proxy)).toBeNull();
     expect(problem(['Max-Forwards: 0'], {}, proxy)).toEqual({ status: 483, reason: 'Too Many Hops', headers: [] });
   });
 
-  it('syntax before everything', () => {
+  it('checks syntax first', () => {
     expect(problem(['Require: x', 'Contact: <'], { method: 'BYE' })).toMatchObject({ status: 400, reason: 'Bad Contact' });
   });
 
-  it('nothing of the samples', () => {
+  it('accepts the sample REGISTER', () => {
     const result = parseSip(sipBytes(register));
     expect(
       result.ok && result.message.kind === 'request' && requestProblem(result.message, { ...capabilities, role: 'registrar' }),

@@ -1,6 +1,5 @@
-// What phones and servers send that is right and rare, found with telephones of others: session descriptions with names,
-// `PORT/1` and bodies in parts, media from where nobody said, session timers that are required, and registrars that are
-// away for a while.
+// Tests valid but rare behavior of third-party phones and servers: SDP with host names, `PORT/1` and multipart bodies,
+// media from an unsignaled address, required session timers, and registrars that are temporarily down.
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -32,7 +31,7 @@ function requestWith(headers: Readonly<Record<string, string>>, body = ''): SipR
   };
   const head = Object.entries(lines).map(([name, value]) => `${name}: ${value}\r\n`);
   const parsed = parseSip(Buffer.from(`INVITE sip:b@h SIP/2.0\r\n${head.join('')}\r\n${body}`));
-  if (!parsed.ok || parsed.message.kind !== 'request') throw new Error('no request');
+  if (!parsed.ok || parsed.message.kind !== 'request') throw new Error('expected a request');
   return parsed.message;
 }
 
@@ -40,18 +39,18 @@ const sdp = (host: string, port: string): string =>
   `v=0\r\no=- 1 1 IN IP4 10.0.0.1\r\ns=-\r\nc=IN IP4 ${host}\r\nt=0 0\r\nm=audio ${port} RTP/AVP 0\r\n`;
 
 describe('a session description', () => {
-  it('may have names, which are looked up', () => {
+  it('may contain host names, which are resolved', () => {
     const said = sdp('media.example.com', '4000');
     expect([hostNameIn(said), hostNameIn(sdp('10.0.0.1', '4000'))]).toEqual(['media.example.com', null]);
     expect(withAddress(said, 'media.example.com', '10.0.0.9')).toBe(sdp('10.0.0.9', '4000'));
   });
 
-  it('may say how many ports there are, when it is one', () => {
+  it('may specify a port count of one', () => {
     const parsed = parseSdp(sdp('10.0.0.1', '25070/1'));
     expect(parsed.ok && parsed.description.media[0]?.port).toBe(25070);
   });
 
-  it('may be one part of a body', () => {
+  it('may be one part of a multipart body', () => {
     const parts = ['--b', 'Content-Type: application/isup', '', 'x', '--b', 'Content-Type: application/sdp', '', 'v=0', '--b--', ''].join(
       '\r\n',
     );
@@ -59,7 +58,7 @@ describe('a session description', () => {
     expect(sdpOf(message)?.trim()).toBe('v=0');
   });
 
-  it('tells the port of RTCP again and again, for peers that do not multiplex', () => {
+  it('repeats the RTCP port in later offers, for peers that do not multiplex', () => {
     const media = {
       kind: 'audio' as const,
       codecs: [{ payloadType: 0, name: 'PCMU', clockRateHz: 8000 }],
@@ -77,7 +76,7 @@ describe('a session description', () => {
   });
 });
 
-describe('media from where nobody said', () => {
+describe('media from an unsignaled address', () => {
   const stream = (id: number, address: number): DemuxStream => ({
     id,
     port: 1,
@@ -94,7 +93,7 @@ describe('media from where nobody said', () => {
   });
   const STRANGER = 77;
 
-  it('belongs to the one stream that waits for its source, until that comes', () => {
+  it('is assigned to the only stream that awaits its source, until that source sends', () => {
     const demux = new Demux(() => 0);
     demux.add(stream(3, 10), true);
     expect(demux.learn(1, STRANGER, 5, 0, 0)).toBe(3);
@@ -102,24 +101,24 @@ describe('media from where nobody said', () => {
     expect([demux.learn(1, STRANGER, 8, 0, 0), demux.refusal]).toEqual([-1, 'stranger']);
   });
 
-  it('is a stranger where two wait', () => {
+  it('is rejected if two streams are waiting', () => {
     const demux = new Demux(() => 0);
     demux.add(stream(3, 10), true);
     demux.add(stream(4, 11), true);
     expect([demux.learn(1, STRANGER, 5, 0, 0), demux.refusal]).toEqual([-1, 'stranger']);
-    // The other one has its own now, so it is clear.
+    // The other stream now has its source, so the assignment is unambiguous.
     demux.learn(1, 10, 6, 0, 0);
     expect(demux.learn(1, STRANGER, 5, 0, 0)).toBe(4);
   });
 });
 
-it('a session timer that is required is kept, also without a wish of ours', () => {
+it('a required session timer is accepted even if none is configured', () => {
   expect(replyTo(requestWith({ 'Session-Expires': '1800' }), null)).toEqual({ kind: 'none' });
   const required = { 'Session-Expires': '1800;refresher=uac', Require: 'timer' };
   expect(replyTo(requestWith(required), null)).toEqual({ kind: 'agreed', intervalS: 1800, refresher: 'uac' });
 });
 
-describe('a phone whose registrar is away', () => {
+describe('a phone whose registrar is down', () => {
   const silent = {
     kind: 'failed',
     isRefresh: true,
@@ -181,7 +180,7 @@ describe('a phone whose registrar is away', () => {
     };
   }
 
-  it('comes back as telephones do, and says how long that took', async () => {
+  it('retries with backoff as real phones do, and records the recovery time', async () => {
     const lab = await start();
     lab.say(silent);
     await lab.hand.advance(14_999);
@@ -196,7 +195,7 @@ describe('a phone whose registrar is away', () => {
     expect([lab.told, lab.recovered]).toEqual([['register-timeout', 'register-timeout'], [90_000]]);
   });
 
-  it('does not ask again who was refused', async () => {
+  it('does not retry after a rejection', async () => {
     const lab = await start();
     lab.say({ ...silent, cause: 'auth-rejected', status: 403 });
     expect(await lab.registered).toBe(false);

@@ -1,5 +1,5 @@
-// The 49 cases of RFC 4475, in messages of our own: each is treated as the RFC expects, and most are looked at more
-// closely. The same bytes through a stream give the same, where the RFC does not say otherwise.
+// Tests the 49 torture cases of RFC 4475 with our own messages. Each must be handled as the RFC expects, and most are
+// also checked in detail. The same bytes give the same result on a stream, unless the RFC specifies otherwise.
 
 import { describe, expect, it } from 'vitest';
 import { parseCredentials } from '../../node/wire/sip/digest-text.ts';
@@ -55,7 +55,7 @@ function failureOf(label: string): SipParseFailure {
 
 function sipUriOf(text: string): SipUri {
   const uri = parseUri(text);
-  if (uri?.kind !== 'sip') throw new Error(`no SIP URI: ${text}`);
+  if (uri?.kind !== 'sip') throw new Error(`not a SIP URI: ${text}`);
   return uri;
 }
 
@@ -65,7 +65,7 @@ const contactList = (label: string) => {
   return contacts;
 };
 
-/** What a stream makes of the bytes: messages and failures in order, and whether it lives. */
+/** Feeds the bytes to a stream framer. Returns the messages and failures in order, and whether the stream is dead. */
 function stream(bytes: Buffer): { methods: string[]; failures: string[]; isDead: boolean; pendingBytes: number } {
   const heard = { methods: [] as string[], failures: [] as string[], isDead: false };
   const framer = createSipFramer({
@@ -99,7 +99,7 @@ describe('treatment', () => {
     expect(problem?.status ?? 'nothing').toBe(treatment.kind === 'refused' ? treatment.status : 'nothing');
   });
 
-  it('answers each faulty request', () => {
+  it('can respond to each malformed request', () => {
     const answerable = cases.filter(({ treatment }) => treatment.kind === 'failed' && treatment.answer !== null);
     for (const { label } of answerable) {
       const { partial, answer } = failureOf(label);
@@ -136,7 +136,7 @@ describe('3.1.1, valid', () => {
     expect(sipUriOf(message.uri).parameters.has('colour')).toBe(true);
   });
 
-  it('intmeth: nothing is decoded that is no escape', () => {
+  it('intmeth: only escapes are decoded', () => {
     const message = requestOf('intmeth');
     expect([message.method, message.callId]).toEqual([oddMethod, 'word%ZQ-!.*_+\'@other`~)(><:\\/"][?}{']);
     expect(sipUriOf(message.uri)).toMatchObject({ user: '9_lives.~(so-they)&say=it+is$5/yes?,;who*', password: 'pa&ss=1,wo+rd$*' });
@@ -149,7 +149,7 @@ describe('3.1.1, valid', () => {
     expect(requestProblem(message, endpoint)?.headers).toEqual([{ name: 'allow', value: endpoint.methods.join(', ') }]);
   });
 
-  it('esc01: escapes are kept, and can be taken away', () => {
+  it('esc01: escapes are preserved and can be decoded', () => {
     const uri = sipUriOf(requestOf('esc01').uri);
     expect(unescaped(uri.user ?? '')).toBe('sips:wren@example.net');
     const to = sipUriOf(addressHeader(messageOf('esc01'), 'to')?.uri ?? '');
@@ -160,11 +160,11 @@ describe('3.1.1, valid', () => {
       ['lr', null],
       ['key', 'v%61l%25%32%30'],
     ]);
-    // One escape deep, never two: %25%32%30 is the text "%20".
+    // Escapes are decoded only once: %25%32%30 is the text "%20".
     expect(unescaped('v%61l%25%32%30')).toBe('val%20');
   });
 
-  it('escnull: one NUL is not two', () => {
+  it('escnull: one NUL differs from two', () => {
     const [one, two] = contactList('escnull').map((contact) => sipUriOf(contact.uri));
     if (one === undefined || two === undefined) throw new Error('two contacts');
     expect([unescaped(one.user ?? ''), unescaped(two.user ?? '')]).toEqual(['\0', '\0\0']);
@@ -200,24 +200,24 @@ describe('3.1.1, valid', () => {
     expect(headerValues(messageOf('semiuri'), 'accept')).toEqual(['application/sdp', 'application/pkcs7-mime', 'multipart/mixed']);
   });
 
-  it('transports: all are read, whatever they are', () => {
+  it('transports: all are parsed, including unknown ones', () => {
     const vias = headerValues(messageOf('transports'), 'via').map((value) => parseVia(value)?.transport);
     expect(vias).toEqual(['UDP', 'SCTP', 'TLS', 'CARRIER-PIGEON', 'TCP']);
   });
 
-  it('mpart01: the body is whole, and not text', () => {
+  it('mpart01: the binary body is intact', () => {
     expect(Buffer.from(messageOf('mpart01').body).equals(binaryBody)).toBe(true);
     expect(stream(Buffer.concat([named('mpart01').bytes, named('lwsdisp').bytes])).methods).toEqual(['MESSAGE', 'OPTIONS']);
   });
 
-  it('unreason, noreason: the phrase decides nothing', () => {
+  it('unreason, noreason: the reason phrase has no effect', () => {
     expect(messageOf('unreason')).toMatchObject({ status: 200, reason: '= 8*5^2; двести простым не бывает, "199" бывает' });
     expect(messageOf('noreason')).toMatchObject({ status: 180, reason: '' });
   });
 });
 
 describe('3.1.2, invalid', () => {
-  it('clerr, ncl, mcl01: a stream waits for the rest, or is dead', () => {
+  it('clerr, ncl, mcl01: a stream waits for the rest, or fails', () => {
     expect(stream(named('clerr').bytes)).toMatchObject({
       methods: [],
       failures: [],
@@ -228,7 +228,7 @@ describe('3.1.2, invalid', () => {
     expect(stream(named('mcl01').bytes)).toMatchObject({ failures: ['duplicate-header'], isDead: true });
   });
 
-  it('scalar02: too large an expiry or Max-Forwards is as if it were absent', () => {
+  it('scalar02: an oversized expiry or Max-Forwards is treated as absent', () => {
     const { partial } = failureOf('scalar02');
     if (partial === null) throw new Error('scalar02 can be answered');
     const contacts = contactsOf(partial);
@@ -237,30 +237,30 @@ describe('3.1.2, invalid', () => {
     expect(requestProblem(partial, proxy)).toBeNull();
   });
 
-  it('scalarlg: its other numbers are refused too', () => {
+  it('scalarlg: its other numbers are rejected too', () => {
     expect(parseRetryAfter('36893488147419103232')).toBeNull();
   });
 
-  it('badinv01: the answer goes where the readable part of the Via says', () => {
+  it('badinv01: the response is routed by the parsable part of the Via', () => {
     expect(failureOf('badinv01').partial?.via).toMatchObject({ transport: 'UDP', host: 'wheel.example.net', branch: '', rport: undefined });
   });
 
-  it('baddate: left alone, as nothing here reads it', () => {
+  it('baddate: accepted, because Date is never parsed', () => {
     expect(headerOf(messageOf('baddate'), 'date')).toBe('Tue, 14 Mar 2023 09:26:53 CET');
   });
 
-  it('mismatch02: the answer names what came', () => {
+  it('mismatch02: the response keeps the received method and CSeq', () => {
     expect(failureOf('mismatch02').partial).toMatchObject({ method: 'GLAZE', cseq: 305, cseqMethod: 'OPTIONS' });
   });
 });
 
 describe('3.2 to 3.4, semantics', () => {
-  it('badbranch: the cookie alone names no transaction', () => {
+  it('badbranch: the magic cookie alone does not identify a transaction', () => {
     expect(isUniqueBranch(messageOf('badbranch').via.branch)).toBe(false);
     expect(isUniqueBranch(messageOf('zeromf').via.branch)).toBe(true);
   });
 
-  it('insuf: the answer has what the request had', () => {
+  it('insuf: the response has only the headers that the request had', () => {
     const { partial } = failureOf('insuf');
     if (partial === null) throw new Error('insuf can be answered');
     expect(writeResponse(partial, { status: 400 }).toString().split('\r\n')).toEqual([
@@ -273,52 +273,52 @@ describe('3.2 to 3.4, semantics', () => {
     ]);
   });
 
-  it('unksm2: an endpoint does not mind', () => {
+  it('unksm2: an endpoint accepts it', () => {
     expect(requestProblem(requestOf('unksm2'), endpoint)).toBeNull();
     expect(requestProblem(requestOf('unksm2'), registrar)?.reason).toBe('Bad Address of Record');
   });
 
-  it('bext01: each role names its own', () => {
+  it('bext01: each role lists its own unsupported extensions', () => {
     expect(requestProblem(requestOf('bext01'), endpoint)?.headers).toEqual([{ name: 'unsupported', value: 'pruning, grafting' }]);
     expect(requestProblem(requestOf('bext01'), proxy)?.headers).toEqual([{ name: 'unsupported', value: 'hedge, fence' }]);
     const able = { ...endpoint, extensions: ['pruning', 'grafting'] };
     expect(requestProblem(requestOf('bext01'), able)).toBeNull();
   });
 
-  it('invut: the refusal says what would do', () => {
+  it('invut: the rejection lists the accepted types', () => {
     expect(requestProblem(requestOf('invut'), endpoint)?.headers).toEqual([{ name: 'accept', value: 'application/sdp, multipart/mixed' }]);
   });
 
-  it('regaut01: as if there were no credentials; where nobody registers, the method is not allowed', () => {
+  it('regaut01: treated as having no credentials; a server that is not a registrar rejects the method', () => {
     expect(parseCredentials(headerOf(messageOf('regaut01'), 'authorization') ?? '')).toBeNull();
     expect(requestProblem(requestOf('regaut01'), { ...endpoint, methods: ['INVITE'] })).toMatchObject({ status: 405 });
   });
 
-  it('bcast: a client discards what has a second Via', () => {
+  it('bcast: a client discards a response with a second Via', () => {
     const foreign = messageOf('bcast');
     const own = messageOf('noreason');
     expect(foreign.kind === 'response' && isMisrouted(foreign)).toBe(true);
     expect(own.kind === 'response' && isMisrouted(own)).toBe(false);
   });
 
-  it('zeromf: the last hop is the endpoint, and too many for a proxy', () => {
+  it('zeromf: a proxy responds with Too Many Hops', () => {
     expect(requestProblem(requestOf('zeromf'), proxy)?.status).toBe(483);
   });
 
-  it('cparam01, cparam02, regescrt: what is the Contact and what its URI', () => {
+  it('cparam01, cparam02, regescrt: Contact parameters are separated from URI parameters', () => {
     const [outer, inner, escaped] = ['cparam01', 'cparam02', 'regescrt'].map((label) => contactList(label)[0]);
     expect([outer?.uri, outer?.parameters.has('sweetness')]).toEqual(['sip:+18005550177@gate.example.net', true]);
     expect([inner?.uri, inner?.parameters.has('sweetness')]).toEqual(['sip:+18005550177@gate.example.net;sweetness', false]);
     expect(sipUriOf(escaped?.uri ?? '').headers).toEqual([['Route', '%3Csip:gate.example.net%3E']]);
   });
 
-  it('sdp01: says why', () => {
+  it('sdp01: the rejection has a Warning', () => {
     expect(requestProblem(requestOf('sdp01'), endpoint)?.headers).toEqual([
       { name: 'warning', value: '399 quilt-swarm "Accept has no application/sdp"' },
     ]);
   });
 
-  it('inv2543: no tag, no branch, the body to the end', () => {
+  it('inv2543: no tag, no branch, and a body that extends to the end of the datagram', () => {
     const message = requestOf('inv2543');
     expect([message.fromTag, message.via.branch]).toEqual(['', '']);
     expect(Buffer.from(message.body).toString()).toMatch(/^v=0\r\n[\s\S]*H264\/90000\r\n$/);

@@ -1,5 +1,5 @@
-// URIs and addresses: taken apart, put together, compared as RFC 3261, 19.1.4 has it, and the hop and route that they
-// name.
+// Tests parsing, formatting and comparison (RFC 3261, 19.1.4) of URIs and addresses, and the next hop and route set
+// that they determine.
 
 import { describe, expect, it } from 'vitest';
 import { createDestinations } from '../../node/sip/destinations.ts';
@@ -12,14 +12,14 @@ import { inviteOk, sipBytes } from '../support/sip-samples.ts';
 
 function uriOf(text: string): Uri {
   const uri = parseUri(text);
-  if (uri === null) throw new Error(`no URI: ${text}`);
+  if (uri === null) throw new Error(`invalid URI: ${text}`);
   return uri;
 }
 
 const sipOf = (text: string): SipUri => uriOf(text) as SipUri;
 
 describe('URIs', () => {
-  it('are taken apart', () => {
+  it('are parsed', () => {
     expect(uriOf('sips:j%40y;x=1:pass@[2001:db8::1]:5071;transport=TCP;LR;x-y=%3b?subject=a%20b&priority=')).toEqual({
       kind: 'sip',
       scheme: 'sips',
@@ -61,15 +61,15 @@ describe('URIs', () => {
       'sip:ü@h',
     ],
     ['tel:', 'tel:+', 'tel:12 3', 'tel:1;', '1a:x', 'x:', 'x:a b', 'x:<y>', 'sip:u@h\r\nX: y'],
-  ])('are not %j ...', (...texts) => {
+  ])('reject %j ...', (...texts) => {
     expect(texts.filter((text) => parseUri(text) !== null)).toEqual([]);
   });
 
-  it.each(['sip:a', 'sips:u:@h:1', 'sip:u;p=1@[::1];lr?a=b', 'tel:911;x', 'data:,x'])('are written as they were read: %s', (text) => {
+  it.each(['sip:a', 'sips:u:@h:1', 'sip:u;p=1@[::1];lr?a=b', 'tel:911;x', 'data:,x'])('round-trip: %s', (text) => {
     expect(formatUri(uriOf(text))).toBe(text);
   });
 
-  it('have any text for a user', () => {
+  it('can escape any text as the user part', () => {
     const text = 'Zoë @ 5% [a]\0';
     expect(escapedUser(text)).toBe('Zo%C3%AB%20%40%205%25%20%5Ba%5D%00');
     expect(unescaped(sipOf(`sip:${escapedUser(text)}@h`).user ?? '')).toBe(text);
@@ -91,7 +91,7 @@ it.each([
   ['Jürgen Groß', 'J%C3%BCrgen%20Gro%C3%9F'],
   ['a%20b 5%', 'a%20b%205%25'],
   ['room (2)', 'room%20(2)'],
-])('a list that has %j for a user means %j', (listed, user) => {
+])('the user %j from a data file becomes %j', (listed, user) => {
   expect(listedUser(listed)).toBe(user);
   expect(parseUri(`sip:${user}@h`)).toMatchObject({ user });
 });
@@ -139,8 +139,8 @@ it.each([
   ['sips:10.0.0.7', { host: '10.0.0.7', port: 5061, transport: 'tls' }],
   ['sips:10.0.0.7;transport=tcp', { host: '10.0.0.7', port: 5061, transport: 'tls' }],
   ['sip:h.example;maddr=[2001:db8::7]', { host: '2001:db8::7', port: 5060, transport: 'udp' }],
-  ['sip:10.0.0.7;transport=ws', 'transport not known: ws'],
-])('%s leads to %j', (text, expected) => {
+  ['sip:10.0.0.7;transport=ws', 'unsupported transport: ws'],
+])('%s resolves to %j', (text, expected) => {
   let found: unknown = null;
   const noLookup = (): Promise<string> => Promise.reject(new Error('not needed'));
   createDestinations(noLookup, 'udp').resolve(text, (destination, detail) => {
@@ -185,11 +185,11 @@ describe('addresses', () => {
       '<<sip:a@b>>',
     ],
     ['sip:a@b, sip:c@d', '<sip:a@b>, <sip:c@d>', '<sip:a@b>;x="y', 'sip:a@b;x, y'],
-  ])('are not %j ...', (...texts) => {
+  ])('reject %j ...', (...texts) => {
     expect(texts.filter((text) => parseAddress(text) !== null)).toEqual([]);
   });
 
-  it('get a tag, or another', () => {
+  it('can have their tag replaced', () => {
     const address = parseAddress('A <sip:a@b>;tag=1;x');
     expect(address === null ? null : formatAddress({ ...address, parameters: new Map(address.parameters).set('tag', '2') })).toBe(
       '"A" <sip:a@b>;tag=2;x',
@@ -198,7 +198,7 @@ describe('addresses', () => {
 });
 
 describe('routes', () => {
-  it('are the record in its order for a server, and reversed for a client', () => {
+  it('follow Record-Route order for a server, and the reverse for a client', () => {
     const text = inviteOk.replace('<sip:edge.example;lr>', '<sip:p1;lr>, "x, y" <sip:p2;lr>\r\nRecord-Route: <sip:p3;lr>');
     const result = parseSip(sipBytes(text));
     if (!result.ok) throw new Error(result.failure.detail);

@@ -1,5 +1,4 @@
-// The command line of a SIPp process, what check() says of options before anything starts, and what the end of a
-// process means.
+// Tests the command line of a SIPp process, the validation of options by check(), and the interpretation of process exits.
 
 import { expect, it } from 'vitest';
 import { commandOf, controlCommands, destinations, refusalOf } from '../../node/endpoints/sipp/command.ts';
@@ -24,14 +23,14 @@ const text = (written: object, slots = 4, scenarioFolder = '/run'): string => {
   }).join(' ');
 };
 
-it('makes as many users as there are endpoints, or a rate with a limit', () => {
+it('sets one user per endpoint, or a call rate with a limit', () => {
   expect(text({})).toContain('sipp -sn uac -t u1 -p 7000 -users 4 ');
   expect(text({ calls: { rate: 0.1, length: '2s' } }, 3)).toContain('-r 0.3 -l 3 -d 2000 ');
   expect(controlCommands(optionsOf(), 9)).toEqual(['cset users 9']);
   expect(controlCommands(optionsOf({ calls: { rate: 0.1 } }), 3)).toEqual(['cset limit 3', 'cset rate 0.3']);
 });
 
-it('finds files beside the scenario, renders templates, and ends in the server', () => {
+it('resolves files relative to the scenario, renders templates, and ends with the server', () => {
   const written = {
     server: '10.0.0.1',
     scenario: './a.xml',
@@ -45,20 +44,20 @@ it('finds files beside the scenario, renders templates, and ends in the server',
   expect(line).toMatch(/-trace_logs 10\.9\.9\.9 10\.0\.0\.1:5060$/);
 });
 
-it('names files so that SIPp finds them from a folder of its own, also where the run folder is a relative one', () => {
+it('uses absolute paths even for a relative run folder, because SIPp runs in its own folder', () => {
   expect(text({ scenario: './a.xml' }, 1, 'runs/x')).toContain(`-sf ${process.cwd()}/runs/x/a.xml `);
 });
 
-it('says which text cannot be rendered', () => {
+it('reports which template cannot be rendered', () => {
   expect(destinations(optionsOf({ user: '${meeting.pin}' }))({})).toBe('${meeting.pin}');
   expect(destinations(optionsOf({ server: '${meeting.host}' }))({ 'meeting.host': 'not a host' })).toBe('${meeting.host}');
 });
 
-it.each(['-rsa', '-users', '--users', '-nostdin', '-sf', '-bg'])('refuses the argument %s', (flag) => {
+it.each(['-rsa', '-users', '--users', '-nostdin', '-sf', '-bg'])('rejects the argument %s', (flag) => {
   expect(refusalOf(flag)).toMatch(/./);
 });
 
-it('lets other arguments through', () => {
+it('allows other arguments', () => {
   expect(['-trace_logs', '-nr', '10', '-default_behaviors'].map(refusalOf)).toEqual([undefined, undefined, undefined, undefined]);
 });
 
@@ -70,7 +69,7 @@ it.each([
   [{ server: 'sip:x@y' }, true, true, ['QUILT_SIPP_SERVER']],
   [{ server: '${targets.sip}' }, true, true, []],
   [{ args: ['-rsa', '10.9.9.9'] }, true, true, ['QUILT_SIPP_ARGUMENT']],
-])('check() of %j, sipp there: %s, files there: %s', (written, isThere, hasFiles, codes) => {
+])('check() of %j, sipp installed: %s, files exist: %s', (written, isThere, hasFiles, codes) => {
   const facts = { ...NO_FILES, commandExists: () => isThere, fileExists: () => hasFiles };
   const problems = endpointType.check?.(optionsOf(written), facts) ?? [];
   expect(problems.map(({ code }) => code)).toEqual(codes);
@@ -79,8 +78,8 @@ it.each([
 
 it.each([
   ['<recv request="INVITE"/><send>SIP/2.0 200 OK</send>', [], 'waits for calls'],
-  ['<send>INVITE sip:[field0]@h</send>', [], 'takes [field0] of a file, and there is none'],
-  ['<send>INVITE sip:[field2]@h</send>', ['./users.csv'], 'takes [field2], and the last of ./users.csv is [field1]'],
+  ['<send>INVITE sip:[field0]@h</send>', [], 'uses [field0], but there is no injection file'],
+  ['<send>INVITE sip:[field2]@h</send>', ['./users.csv'], 'uses [field2], but the last field of ./users.csv is [field1]'],
   ['<send>INVITE sip:[field1]@h</send><recv request="BYE"/>', ['./users.csv'], null],
 ])('check() reads the XML: %s', (messages, inject, said) => {
   const files = filesOf({ './call.xml': `<scenario>${messages}</scenario>`, './users.csv': 'SEQUENTIAL\nann;one\nbob;two\n' });
@@ -111,13 +110,13 @@ it.each([
   [255, false, 0, 'Overload warning: the watchdog timer', 'generator simulator-crashed'],
   [139, true, 0, '', 'generator simulator-crashed'],
   [null, false, 0, '', 'generator simulator-crashed'],
-])('exit code %s, asked: %s, failed calls: %s, %s: %s', (code, isAsked, failedCalls, error, expected) => {
+])('exit code %s, stop requested: %s, failed calls: %s, %s: %s', (code, isAsked, failedCalls, error, expected) => {
   const outcome = outcomeOf({ isStarted: true, code, how: `exit code ${code}` }, { isAsked, failedCalls, error });
   expect(outcome === null ? null : `${outcome.side} ${outcome.cause}`).toBe(expected);
   if (outcome !== null) expect(outcome.example).toContain(error === '' ? 'exit code' : error);
 });
 
-it('finds the first error after what SIPp prints before it', () => {
+it("finds the first error after SIPp's startup output", () => {
   const line = (of: string): string => `2026-11-25\t13:42:52.860668\t1795614172.860668: ${of}\n`;
   expect(firstErrorIn(`Resolving remote host 'nohost.invalid'... ${line("Unknown remote host 'nohost.invalid'.")}Use 'sipp -h'\n`)).toBe(
     "Unknown remote host 'nohost.invalid'.",

@@ -1,5 +1,5 @@
-// SIPp's statistics rows, as 3.6.1 writes them, into our metrics: growth of cumulative columns, causes of failed calls,
-// levels, response times.
+// Tests the conversion of SIPp 3.6.1 statistics rows to metrics: increments of cumulative columns, causes of failed
+// calls, gauges and response times.
 
 import { expect, it } from 'vitest';
 import { createStatistics, durationMs } from '../../node/endpoints/sipp/statistics.ts';
@@ -33,10 +33,10 @@ const COLUMNS = [
   ...['TargetRate', 'TotalCallCreated', 'CurrentCall', 'SuccessfulCall(C)', 'FailedCall(C)'],
   ...['FailedMaxUDPRetrans(C)', 'FailedUnexpectedMessage(C)', 'OutOfCallMsgs(C)', 'Retransmissions(C)', 'CallLength(P)'],
 ];
-/** Like SIPp's: lines end in a separator. */
+/** As in SIPp's output, each line ends with a separator. */
 const rowOf = (...cells: (number | string)[]): string => `${cells.join(';')};`;
 
-it('adds what has grown, and sums levels', () => {
+it('records the increments of counters, and sums gauges', () => {
   const { sums, samples, statistics } = lab();
   expect(statistics.row(rowOf(...COLUMNS))).toBe(false);
   expect(statistics.row(rowOf(3, 10, 4, 6, 0, 0, 0, 0, 2, '00:00:01:008000'))).toBe(true);
@@ -52,7 +52,7 @@ it('adds what has grown, and sums levels', () => {
   expect([statistics.active(), statistics.target(), statistics.answered()]).toEqual([2, 3, 20]);
 });
 
-it('names the causes of failed calls, and counts those that SIPp does not explain', () => {
+it('reports the causes of failed calls, and counts those that SIPp does not explain', () => {
   const { sums, failed, statistics } = lab();
   for (const line of [rowOf(...COLUMNS), rowOf(3, 5, 0, 0, 4, 2, 1, 0, 0, '00:00:00:000000')]) statistics.row(line);
   expect(failed.sort()).toEqual(['other', 'timeout', 'timeout', 'unexpected-message']);
@@ -60,7 +60,7 @@ it('names the causes of failed calls, and counts those that SIPp does not explai
   expect(statistics.failed()).toBe(4);
 });
 
-it('counts calls that were going at the end as cut, and takes its level away', () => {
+it('counts calls in progress at exit as cut, and removes them from the gauge', () => {
   const { sums, failed, statistics } = lab();
   for (const line of [rowOf(...COLUMNS), rowOf(3, 5, 5, 0, 0, 0, 0, 0, 0, '00:00:00:000000')]) statistics.row(line);
   statistics.close();
@@ -68,7 +68,7 @@ it('counts calls that were going at the end as cut, and takes its level away', (
   expect(failed).toEqual([]);
 });
 
-it('passes over half a row, and rows that shrink', () => {
+it('ignores partial rows and decreasing counters', () => {
   const { sums, statistics } = lab();
   statistics.row(rowOf(...COLUMNS));
   statistics.row(rowOf(3, 9, 0, 9, 0, 0, 0, 0, 0, ''));
@@ -77,7 +77,7 @@ it('passes over half a row, and rows that shrink', () => {
   expect(sums.sipp_calls).toBe(9);
 });
 
-it('records response times by their timer; an answer to a call is the most of any', () => {
+it('records response times by timer, and takes the highest timer count as the answered calls', () => {
   const { samples, statistics } = lab();
   const lines = ['Date_ms;response_time_ms;rtd_no', '4.001;4;1', '5.0;12.5;1', '5.2;700;invite', '6;x;1', '6;-1;1', '6'];
   for (const line of lines) statistics.responseTime(line);
@@ -93,6 +93,6 @@ it.each([
   ['01:02:03:000500', 3_723_000.5],
   ['', null],
   ['00:00:01', null],
-])('reads the duration %s', (text, ms) => {
+])('parses the duration %s', (text, ms) => {
   expect(durationMs(text)).toBe(ms);
 });

@@ -1,5 +1,5 @@
-// What a stack keeps at most, and what is left when an agent goes while its calls are still ringing: nothing, on either
-// side.
+// Tests the resource limits of the SIP stack, and that neither side retains any state when an agent closes while its
+// calls are ringing.
 
 import { describe, expect, it } from 'vitest';
 import type { CallEvent, IncomingCall, SipCall } from '../../node/sip/types.ts';
@@ -23,7 +23,7 @@ async function pair(
 }
 
 describe('limits', () => {
-  it('a call too many that comes in is refused with 503, and counted', async () => {
+  it('an incoming call over the limit is rejected with 503, and counted', async () => {
     const { clock, there, events, invite } = await pair({ calls: 1 });
     invite();
     invite();
@@ -32,7 +32,7 @@ describe('limits', () => {
     expect(there.counts.get('overload')).toBe(1);
   });
 
-  it('a call too many that goes out fails, but not within the call that makes it', async () => {
+  it('an outgoing call over the limit fails asynchronously', async () => {
     const { clock, there, called, events, invite } = await pair({ calls: 1 });
     invite(called, '10.0.0.1', 'a');
     invite(called, '10.0.0.1', 'a');
@@ -42,7 +42,7 @@ describe('limits', () => {
     expect(there.counts.get('overload')).toBe(1);
   });
 
-  it('transactions that only wait for stragglers make room, also behind one that rings for long', async () => {
+  it('evicts transactions that only absorb retransmissions, even behind one that is still ringing', async () => {
     const { clock, there, caller, events, invite } = await pair({ transactions: 3 });
     invite();
     const statuses: (number | null)[] = [];
@@ -56,7 +56,7 @@ describe('limits', () => {
     expect(there.counts.get('overload')).toBe(8);
   });
 
-  it('without any to make room, requests are refused with 503', async () => {
+  it('rejects requests with 503 if no transaction can be evicted', async () => {
     const { clock, events, invite } = await pair({ transactions: 2 });
     for (let call = 0; call < 3; call++) invite();
     clock.runTo(100);
@@ -66,7 +66,7 @@ describe('limits', () => {
 });
 
 describe('an agent that closes', () => {
-  it('while it is being called keeps nothing of the call, and later repetitions find nobody', async () => {
+  it('during an incoming call retains no state, and ignores later retransmissions', async () => {
     const { clock, here, there, called, events, invite } = await pair();
     const call = invite();
     clock.runTo(100);
@@ -79,7 +79,7 @@ describe('an agent that closes', () => {
     expect(clock.waiting()).toBe(0);
   });
 
-  it('while it rings at the other side gives the INVITE 64 * T1, and hangs up on an answer within that', async () => {
+  it('during an outgoing call keeps the INVITE for 64 * T1, and hangs up if it is answered in that time', async () => {
     const calls: IncomingCall[] = [];
     const { clock, here, there, caller, invite } = await pair({}, (call) => {
       calls.push(call);
@@ -104,8 +104,8 @@ describe('an agent that closes', () => {
   });
 });
 
-describe('a stack that may not send everywhere', () => {
-  it('fails a call there, and does not follow a redirect or a Contact there', async () => {
+describe('a stack with a target allowlist', () => {
+  it('fails a call to another host, and does not follow a redirect or a Contact to one', async () => {
     const lab = createSipLab();
     const sentTo = new Set<string>();
     lab.network.onSent = (_text, from, to) => void (from.host === '10.0.0.1' && sentTo.add(to.host));

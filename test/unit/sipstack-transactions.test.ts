@@ -1,5 +1,5 @@
-// The four transaction machines and the calls above them, on a clock moved by hand, against transcripts
-// (test/golden/sip): what is sent, told, counted and forgotten, and when.
+// Tests the four transaction state machines and the call layer above them against transcripts (test/golden/sip), on a
+// manual clock. The transcripts show what is sent, reported, counted and discarded, and when.
 
 import { callStories } from '../support/sipstack-call-stories.ts';
 import { dialogStories } from '../support/sipstack-dialog-stories.ts';

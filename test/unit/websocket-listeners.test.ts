@@ -1,5 +1,5 @@
-// What listeners make of what a server does, on connections that the test plays and a clock that it turns: who is owed a
-// message, and when a connection is as good as lost.
+// Tests how WebSocket listeners interpret server behavior, with mock connections and a manual clock: which listeners
+// are expected to receive a message, and when a connection counts as lost.
 
 import { expect, it } from 'vitest';
 import { optionsShape } from '../../node/endpoints/websocket/options.ts';
@@ -11,7 +11,7 @@ import { Staying } from '../../node/websocket/staying.ts';
 import { createStayingGroup } from '../../node/websocket/staying-group.ts';
 import { TurnedClock } from '../support/turned-clock.ts';
 
-/** The server's end of a connection. */
+/** The server side of a mock connection. */
 interface Line {
   readonly listener: ConnectionListener;
   readonly headers: readonly string[];
@@ -75,7 +75,7 @@ function stage(behavior: object) {
       for (const line of to) tell(line, JSON.stringify({ id, at }));
     },
     lose: (line: number) => lines[line]?.listener.onClosed({ code: 1006, example: '' }),
-    /** Heard and missed, when patience is over. */
+    /** Returns the received and missed counts after the delivery timeout. */
     async judged(): Promise<number[]> {
       await clock.turn(11_000);
       group.audience?.settle(clock.nowMs());
@@ -87,22 +87,26 @@ function stage(behavior: object) {
 const delivery = { when: { json: '$.id' }, id: '$.id', sentAt: '$.at', toAll: true };
 
 it.each<[string, (on: ReturnType<typeof stage>) => unknown, number[]]>([
-  ['who hears twice makes up for nobody', (on) => on.cast([0, 0, 1], 'a.1'), [2, 1]],
-  ['what nobody heard is missed by all', (on) => ['a.1', 'a.4'].map((id) => on.cast([0, 1, 2], id)), [6, 6]],
-  ['what comes out of order is heard', (on) => ['a.1', 'a.3', 'a.2'].map((id) => on.cast([0, 1, 2], id)), [9, 0]],
-  ['ids may end in a time', (on) => ['a.1', 'a.1700000000000'].map((id) => on.cast([0, 1, 2], id)), [6, 0]],
-  ['who lost its connection misses', (on) => [on.lose(0), on.cast([1, 2], 'a.1')], [2, 1]],
+  ['a duplicate does not compensate for another listener', (on) => on.cast([0, 0, 1], 'a.1'), [2, 1]],
+  ['a message that no listener received is missed by all', (on) => ['a.1', 'a.4'].map((id) => on.cast([0, 1, 2], id)), [6, 6]],
+  ['reordered messages count as received', (on) => ['a.1', 'a.3', 'a.2'].map((id) => on.cast([0, 1, 2], id)), [9, 0]],
+  ['IDs may end in a timestamp', (on) => ['a.1', 'a.1700000000000'].map((id) => on.cast([0, 1, 2], id)), [6, 0]],
+  ['a disconnected listener misses the message', (on) => [on.lose(0), on.cast([1, 2], 'a.1')], [2, 1]],
   [
-    'what is made up for is heard',
+    'a message replayed after a reconnect counts as received',
     async (on) => [on.lose(0), on.cast([1, 2], 'a.1'), await on.clock.turn(2000), on.cast([3], 'a.1', 0)],
     [3, 0],
   ],
-  ['who leaves at that moment misses nothing', (on) => [on.cast([1, 2], 'a.1'), on.people[0]?.leave()], [2, 0]],
-  ['who leaves later has missed', async (on) => [on.cast([1, 2], 'a.1'), await on.clock.turn(2000), on.people[0]?.leave()], [2, 1]],
-  ['too late is one miss', async (on) => [on.cast([1, 2], 'a.1'), await on.judged(), on.cast([0], 'a.1', 0)], [2, 1]],
-  ['history is owed to nobody', (on) => on.cast([0], 'a.1', -5000), [0, 0]],
-  ['an own message is not owed', (on) => on.cast([0, 1, 2], 'p0.0.0'), [2, 0]],
-])('of an audience of three, %s', async (_name, story, counts) => {
+  ['a listener that leaves at that moment misses nothing', (on) => [on.cast([1, 2], 'a.1'), on.people[0]?.leave()], [2, 0]],
+  [
+    'a listener that leaves later has missed the message',
+    async (on) => [on.cast([1, 2], 'a.1'), await on.clock.turn(2000), on.people[0]?.leave()],
+    [2, 1],
+  ],
+  ['a late message counts as one miss', async (on) => [on.cast([1, 2], 'a.1'), await on.judged(), on.cast([0], 'a.1', 0)], [2, 1]],
+  ['messages from before the join are not expected', (on) => on.cast([0], 'a.1', -5000), [0, 0]],
+  ['a sender is not expected to receive its own message', (on) => on.cast([0, 1, 2], 'p0.0.0'), [2, 0]],
+])('with three listeners, %s', async (_name, story, counts) => {
   const on = stage({ delivery, reconnect: { wait: '1s' }, send: { rate: 0.001, text: 'here' } });
   await on.come(3);
   await story(on);
@@ -119,16 +123,16 @@ it('measures the silence after the last message', async () => {
   expect(on.samples.ws_silence).toEqual([1000, 30_000]);
 });
 
-it.each([1_700_000_000_000, null, 'noon'])('takes %s for no time of the run, and says so once', async (at) => {
+it.each([1_700_000_000_000, null, 'noon'])('rejects %s as a send time, and reports it once', async (at) => {
   const on = stage({ delivery });
   await on.come();
   on.cast([0, 0], 'a.1', at);
   expect([on.causes, on.samples.ws_delivery]).toEqual([['no-time'], undefined]);
 });
 
-it('refuses toAll without id', () => expect(() => stage({ delivery: { ...delivery, id: undefined } })).toThrow('needs id'));
+it('rejects toAll without id', () => expect(() => stage({ delivery: { ...delivery, id: undefined } })).toThrow('needs id'));
 
-it.each(['', '/live,'])('tells the packets of Socket.IO by their beginning, in the namespace "%s"', async (namespace) => {
+it.each(['', '/live,'])('recognizes Socket.IO packets by their prefix, in the namespace "%s"', async (namespace) => {
   const on = stage({ protocol: 'socket.io', hello: [{ text: `40${namespace}` }, { json: ['join'] }] });
   await on.come();
   on.tell(0, `40${namespace}{"sid":"s"}`);
@@ -138,7 +142,7 @@ it.each(['', '/live,'])('tells the packets of Socket.IO by their beginning, in t
   expect(on.causes).toEqual(['closed-1000']);
 });
 
-it('gives a reply an id, and the time at which it is due', async () => {
+it('gives a reply an ID and its scheduled time', async () => {
   const on = stage({ replies: [{ when: { equals: 'poll' }, after: '2s', text: '${message.id} ${message.sentAtMs}' }] });
   await on.come();
   on.tell(0, 'poll');
@@ -154,7 +158,7 @@ it('measures a late pong from its own ping', async () => {
   expect(on.samples.ws_ping).toEqual([1200]);
 });
 
-it('gives a silent connection up, and comes back with the cookie of its upgrade', async () => {
+it('drops a silent connection, and reconnects with the cookie from its upgrade', async () => {
   const on = stage({ silenceMax: '5s', reconnect: { wait: '1s' } });
   await on.come();
   await on.clock.turn(4000);

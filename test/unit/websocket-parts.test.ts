@@ -1,5 +1,5 @@
-// Parts of the websocket type that compute: waits between connections, addresses that connections go out from, and what
-// held connections need of a machine.
+// Tests the pure parts of the websocket endpoint type: reconnect delays, source address selection, and the resources
+// that held connections need.
 
 import { expect, it } from 'vitest';
 import { heldLines, heldPlan } from '../../node/commands/parts/held-view.ts';
@@ -13,7 +13,7 @@ import { reconnectWaitMs } from '../../node/websocket/reconnect.ts';
 import { loopbackAddresses, SourceAddresses } from '../../node/websocket/source-addresses.ts';
 import { scenarioOf } from '../support/scenarios.ts';
 
-it('waits longer each time, up to a longest, and not all alike', () => {
+it('backs off exponentially up to a maximum, with jitter', () => {
   const wait = { distribution: 'fixed', ms: 1000 } as const;
   const waits = (more: object, random = 0.5): number[] =>
     [0, 1, 2, 3, 4].map((lost) => reconnectWaitMs({ attempts: 9, wait, factor: 2, ...more }, lost, () => random));
@@ -23,7 +23,7 @@ it('waits longer each time, up to a longest, and not all alike', () => {
   expect(waits({ max: 5000, jitter: 0.5 }, 1)).toEqual([1500, 3000, 6000, 7500, 7500]);
 });
 
-it('goes out from one address as long as few go out, and passes by those without a port left', () => {
+it('uses one source address for few connections, and skips addresses without free ports', () => {
   const sources = new SourceAddresses();
   sources.add(['10.0.0.2', '10.0.0.3']);
   const taken = (count: number): Record<string, number> => {
@@ -48,12 +48,12 @@ it('goes out from one address as long as few go out, and passes by those without
   expect(new Set([...loopbackAddresses(4711), ...loopbackAddresses(4712)]).size).toBe(16);
 });
 
-it('finds no place for padding in a binary message', () => {
+it('rejects padding for a binary message', () => {
   const options = optionsShape.parse({ url: 'ws://h/', send: { rate: 1, size: 10, base64: 'AA==' } });
   expect(socketProblems(options)).toMatchObject([{ key: 'send.size' }]);
 });
 
-it('knows how many workers hold so many connections, each shard as a whole', () => {
+it('computes the workers needed for the connections without splitting a shard', () => {
   expect(workersToHold([], 100)).toBe(0);
   expect(workersToHold([60, 40], 100)).toBe(1);
   expect(workersToHold([60, 60, 60], 100)).toBe(3);
@@ -61,7 +61,7 @@ it('knows how many workers hold so many connections, each shard as a whole', () 
   expect(workersToHold(Array(100).fill(1000), 19_600)).toBe(6);
 });
 
-it('says before the run what 100,000 held connections need', async () => {
+it('reports the requirements of 100,000 held connections before the run', async () => {
   const load: ValidLoad = {
     unit: 'endpoints',
     arrivals: 'even',
@@ -75,8 +75,8 @@ it('says before the run what 100,000 held connections need', async () => {
     return found === null ? [] : heldLines(found);
   };
   expect(await held('ws://127.0.0.1:80/', 20_000)).toEqual([
-    'connections 100,000 held at the peak, by 6 workers of a node, 19,600 each (ulimit -n 20000)',
-    'ports       100,000 needed towards 127.0.0.1:80, as many as needed',
+    'connections 100,000 held at the peak, by 6 workers per node, 19,600 each (ulimit -n 20000)',
+    'ports       100,000 needed to 127.0.0.1:80, as many as needed',
   ]);
   expect((await held('ws://[::1]/', 20_000))[1]).toContain('NOT ENOUGH');
   const viewers = async (url: string) => {
@@ -84,12 +84,12 @@ it('says before the run what 100,000 held connections need', async () => {
     return (await held(url, 20_000, false, viewer.connections?.(options))).slice(1);
   };
   expect(await viewers('wss://events.test/')).toEqual([
-    expect.stringMatching(/200,000 needed towards cdn.test:443.*widen/),
-    expect.stringMatching(/100,000 needed towards events.test:443.*add addresses/),
+    expect.stringMatching(/200,000 needed to cdn.test:443.*widen/),
+    expect.stringMatching(/100,000 needed to events.test:443.*add addresses/),
   ]);
   expect((await viewers('wss://cdn.test/'))[1]).toContain('300,000 needed with the listeners');
-  expect((await held('wss://192.0.2.1/', 700, false)).map((line) => line.replace(/[\d,]+ of one/, 'some of one'))).toEqual([
-    'connections 100,000 held at the peak, by 256 workers of a node, 300 each (ulimit -n 700): NOT ENOUGH, raise ulimit -n or take more nodes',
-    'ports       100,000 needed towards 192.0.2.1:443, some of one address: NOT ENOUGH, add addresses to the interface or take more machines',
+  expect((await held('wss://192.0.2.1/', 700, false)).map((line) => line.replace(/[\d,]+ on one/, 'some on one'))).toEqual([
+    'connections 100,000 held at the peak, by 256 workers per node, 300 each (ulimit -n 700): NOT ENOUGH, raise ulimit -n or use more nodes',
+    'ports       100,000 needed to 192.0.2.1:443, some on one address: NOT ENOUGH, add addresses to the interface or use more machines',
   ]);
 });

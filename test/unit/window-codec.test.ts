@@ -18,7 +18,7 @@ const WINDOW = makeWindow({
   tainted: ['cpu 97 %'],
 });
 
-/** The encoded fields, with one of them replaced. */
+/** Encodes the window with one field replaced. */
 const withField = (index: number, value: unknown): Uint8Array => {
   const fields = dagCbor.decode(encodeWindow(WINDOW)) as unknown[];
   fields[index] = value;
@@ -29,11 +29,11 @@ const withSeriesField = (index: number, value: unknown): Uint8Array =>
   withField(4, [firstSeries.map((field, at) => (at === index ? value : field))]);
 
 describe('a window', () => {
-  it('comes back as it went', () => {
+  it('round-trips', () => {
     expect(decodeWindow(encodeWindow(WINDOW))).toEqual({ ok: true, value: WINDOW });
   });
 
-  it('carries sizes and shares of any order in rows that release 0.1.0 takes, and joins them again', () => {
+  it('encodes sizes and fractions of any magnitude in rows that release 0.1.0 accepts, and merges them on decoding', () => {
     const statistics = createStatistics();
     statistics.declare([{ name: 'loss', kind: 'trend', unit: 'percent', help: '' }]);
     for (const value of [5e6, 12e6, 3e13]) statistics.trend('file_size').record(value);
@@ -49,7 +49,7 @@ describe('a window', () => {
       ['loss', 2],
       ['stats_out_of_range', 1],
     ]);
-    // It took a histogram only when that was as long as its header says and held what the row says.
+    // Release 0.1.0 accepts a histogram only if its length matches its header and its count matches the row.
     for (const row of rows) {
       const histogram = row[7] as Uint8Array;
       expect(new DataView(histogram.buffer, histogram.byteOffset).getInt32(4)).toBe(histogram.length - 40);
@@ -57,7 +57,7 @@ describe('a window', () => {
     }
   });
 
-  it('is what one node can always write and another always read: long texts are cut, NaN becomes 0', () => {
+  it('is always encodable and decodable: long strings are truncated, and NaN becomes 0', () => {
     const long = 'x'.repeat(2000);
     const odd = {
       ...WINDOW,
@@ -70,7 +70,7 @@ describe('a window', () => {
     expect(decoded.ok && decoded.value.health.cpuCores).toBe(0);
   });
 
-  it('keeps a tag that is called like a part of objects', () => {
+  it('keeps tags named like Object.prototype properties', () => {
     const odd = {
       ...WINDOW,
       series: [
@@ -95,27 +95,27 @@ describe('hostile bytes', () => {
   it.each([
     { what: 'nothing', bytes: new Uint8Array() },
     { what: 'a map', bytes: dagCbor.encode({ number: 1 }) },
-    { what: 'a cut window', bytes: encodeWindow(WINDOW).slice(0, -3) },
+    { what: 'a truncated window', bytes: encodeWindow(WINDOW).slice(0, -3) },
     { what: 'bytes after the end', bytes: Uint8Array.from([...encodeWindow(WINDOW), 0]) },
     { what: 'another version', bytes: withField(0, WINDOW_VERSION + 1) },
     { what: 'number 0', bytes: withField(1, 0) },
     { what: 'a negative number', bytes: withField(1, -4) },
-    { what: 'a broken number', bytes: withField(1, 1.5) },
-    { what: 'a time that is text', bytes: withField(2, 'noon') },
+    { what: 'a fractional number', bytes: withField(1, 1.5) },
+    { what: 'a string as the time', bytes: withField(2, 'noon') },
     { what: 'a negative duration', bytes: withField(3, -1) },
-    { what: 'series that are no list', bytes: withField(4, 'many') },
+    { what: 'series that are not a list', bytes: withField(4, 'many') },
     { what: 'an unknown kind', bytes: withSeriesField(2, 9) },
-    { what: 'an odd number of tag texts', bytes: withSeriesField(1, ['group']) },
+    { what: 'an odd number of tag strings', bytes: withSeriesField(1, ['group']) },
     { what: 'a count that differs from the histogram', bytes: withSeriesField(3, 4) },
     { what: 'a negative sum', bytes: withSeriesField(4, -1) },
     { what: 'a minimum above the maximum', bytes: withSeriesField(5, 1e9) },
-    { what: 'a histogram that is none', bytes: withSeriesField(7, new Uint8Array(60)) },
+    { what: 'an invalid histogram', bytes: withSeriesField(7, new Uint8Array(60)) },
     { what: 'more passes than samples', bytes: withField(4, [['checks', [], 2, 5, 4]]) },
-    { what: 'an error of a third side', bytes: withField(5, [[2, 'g', 'c', 1, 'e']]) },
+    { what: 'an error with an unknown side', bytes: withField(5, [[2, 'g', 'c', 1, 'e']]) },
     { what: 'health without reasons', bytes: withField(6, [1, 1, 1, 1, 0]) },
     { what: 'load with a negative count', bytes: withField(7, [['g', 1, -1, 0, 0, 0, []]]) },
     { what: 'a ninth field', bytes: dagCbor.encode([...(dagCbor.decode(encodeWindow(WINDOW)) as unknown[]), 1]) },
-  ])('$what: a problem, no exception', ({ bytes }) => {
+  ])('$what: returns a problem instead of throwing', ({ bytes }) => {
     const decoded = decodeWindow(bytes);
     expect(decoded.ok).toBe(false);
     expect(!decoded.ok && decoded.problems[0]!.code).toBe('QUILT_BAD_WINDOW');

@@ -1,4 +1,4 @@
-// The sender with its spool and its codec: what it puts on the wire.
+// Tests the messages that the window sender puts on the wire, with its spool and codec.
 
 import { expect, it } from 'vitest';
 import type { WindowFrame } from '../../node/core/messages.ts';

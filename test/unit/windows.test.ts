@@ -1,5 +1,5 @@
-// Windows of a node: one delta of each worker in each, levels as they are, a late worker waited for, a dead one not,
-// the end of a claim told between windows, numbers without gaps, a full disk told.
+// Tests how a node closes windows: one delta per worker in each, correct gauge sums, waiting for a late worker but not
+// a dead one, claim ends emitted between windows, gapless numbers, and reporting of a full disk.
 
 import { describe, expect, it } from 'vitest';
 import { LOST_PART } from '../../node/report/lost-parts.ts';
@@ -39,7 +39,7 @@ function delta(active: number, started: number) {
 const figures = (windows: readonly Window[]) => windows.map(({ load }) => [load[0]?.active ?? null, load[0]?.started ?? null]);
 
 describe('windows', () => {
-  it('close once a second, numbered on from the spool, in swarm time', async () => {
+  it('close once per second in swarm time, with numbers that continue from the spool', async () => {
     const { clock, windows, closed } = lab();
     const startMs = clock.nowMs();
     windows.start();
@@ -74,7 +74,7 @@ describe('windows', () => {
     expect(closed().map(({ durationMs }) => durationMs)).toEqual([1000, 100]);
   });
 
-  it('add levels of workers, not those of one worker', async () => {
+  it('sum gauges across workers, but not across deltas of one worker', async () => {
     const { clock, windows, closed } = lab();
     windows.start();
     await clock.advance(500);
@@ -85,7 +85,7 @@ describe('windows', () => {
     expect(figures(closed())).toEqual([[8, 8]]);
   });
 
-  it('wait for a worker that is a little late, and not for long', async () => {
+  it('wait briefly for a late worker', async () => {
     const { clock, windows, closed } = lab();
     windows.start();
     await clock.advance(900);
@@ -98,7 +98,7 @@ describe('windows', () => {
       [7, 0],
     ]);
     await clock.advance(2500);
-    expect(figures(closed()).slice(2), 'late once, and then nobody knows').toEqual([
+    expect(figures(closed()).slice(2), 'the last level is kept for one window, and is then unknown').toEqual([
       [7, 0],
       [null, null],
     ]);
@@ -116,11 +116,11 @@ describe('windows', () => {
     await clock.advance(910);
     expect(closed()).toHaveLength(2);
     expect(closed()[1]?.errors).toMatchObject([{ cause: 'worker-died', count: 1 }]);
-    // What it had measured since its last word is gone, and said to be.
+    // Its measurements since the last delta are lost, and the window is tainted for that.
     expect(closed()[1]?.health.tainted).toEqual([LOST_PART.worker]);
   });
 
-  it('tell the end of a claim after the window that is being closed', async () => {
+  it('emit the end of a claim after the window that is being closed', async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
     const { clock, windows, events } = lab(() => promise);
     const end: EventDraft = { type: 'load-stopped', claims: [], finished: true };
@@ -135,7 +135,7 @@ describe('windows', () => {
     expect(events.map(({ type }) => type)).toEqual(['load-stopped', 'window-closed', 'load-stopped']);
   });
 
-  it('tell that the spool has failed', async () => {
+  it('report a spool failure', async () => {
     const { clock, windows, events } = lab(() => Promise.reject(new Error('no space')));
     windows.start();
     await clock.advance(1000);

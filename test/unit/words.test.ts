@@ -1,4 +1,4 @@
-// Small text helpers by table: durations, suggestions, CSV, canonical JSON.
+// Table tests for small text helpers: durations, suggestions and canonical JSON.
 
 import { describe, expect, it } from 'vitest';
 import { canonicalJson } from '../../node/base/canonical.ts';
@@ -24,7 +24,7 @@ describe('durations', () => {
   ])('%s', (text, ms) => {
     expect(parseDuration(text)).toBe(ms);
   });
-  it.each(['10', 's', '-1s', '1mo', '1:30', '1,500ms', '8d', '', '1s2', '169h', `${'9'.repeat(50)}s`])('refuses %s', (text) => {
+  it.each(['10', 's', '-1s', '1mo', '1:30', '1,500ms', '8d', '', '1s2', '169h', `${'9'.repeat(50)}s`])('rejects %s', (text) => {
     expect(parseDuration(text)).toBeNull();
   });
   it.each([
@@ -37,7 +37,7 @@ describe('durations', () => {
     [3_600_000, '1h'],
     [59_999, '1m'],
     [-2000, '-2s'],
-  ])('%d ms reads %s', (ms, text) => {
+  ])('formats %d ms as %s', (ms, text) => {
     expect(formatDuration(ms)).toBe(text);
   });
 });
@@ -52,16 +52,16 @@ describe('suggestions', () => {
     expect(editDistance(from, to)).toBe(edits);
     expect(editDistance(to, from)).toBe(edits);
   });
-  it('are near or none', () => {
+  it('are a close match or null', () => {
     expect([nearest('treshold', ['tags', 'thresholds']), nearest('xyz', ['tags', 'thresholds']), nearest('a', [])]).toEqual([
       'thresholds',
       null,
       null,
     ]);
   });
-  it('list what there is when nothing is near', () => {
+  it('list the known names if none is close', () => {
     expect(suggestion('xyz', ['a', 'b'])).toBe('known: a, b');
-    expect(suggestion('xyz', [])).toBe('there are none');
+    expect(suggestion('xyz', [])).toBe('none are defined');
     expect(
       suggestion(
         'zzzzzz',

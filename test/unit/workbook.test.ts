@@ -1,4 +1,5 @@
-// Workbooks: one that LibreOffice saved, and the parts of one that Excel writes, with what a person sees in its cells.
+// Tests that workbook cells are read as the user sees them, with a file saved by LibreOffice and with the XML parts
+// that Excel writes.
 
 import { readFileSync } from 'node:fs';
 import { strToU8, zipSync } from 'fflate';
@@ -8,7 +9,7 @@ import { readWorkbook } from '../../scenarios/workbook.ts';
 const MAIN = 'http://schemas.openxmlformats.org/spreadsheetml/2006/main';
 const RELATIONS = 'http://schemas.openxmlformats.org/officeDocument/2006/relationships';
 
-/** `cells`: XML of the rows of the second sheet; the first one is hidden. */
+/** `cells` is the row XML of the second sheet. The first sheet is hidden. */
 function workbook(cells: string, more: { readonly properties?: string } = {}): Uint8Array {
   const sheet = (rows: string): Uint8Array => strToU8(`<worksheet xmlns="${MAIN}"><sheetData>${rows}</sheetData></worksheet>`);
   const relation = (id: number): string => `<Relationship Id="rId${id}" Type="${RELATIONS}/worksheet" Target="worksheets/sheet${id}.xml"/>`;
@@ -41,7 +42,7 @@ const cellsOf = (bytes: Uint8Array, sheet?: string): string[][] => {
 const cellOf = (xml: string, more?: Parameters<typeof workbook>[1]): string | undefined =>
   cellsOf(workbook(`<row r="1">${xml}</row>`, more))[0]?.[0];
 
-it('reads what LibreOffice saved', () => {
+it('reads a workbook saved by LibreOffice', () => {
   expect(cellsOf(readFileSync(new URL('../golden/tables/libreoffice.xlsx', import.meta.url)))).toEqual([
     ['user', 'pin', 'phone', 'born', 'price', 'ok'],
     ['ann', '0471', '+49301234567', '2026-03-01', '1234.5', 'yes'],
@@ -49,32 +50,32 @@ it('reads what LibreOffice saved', () => {
   ]);
 });
 
-describe('a cell is what the sheet shows', () => {
+describe('a cell is read as displayed', () => {
   it.each([
-    ['a shared text', '<c r="A1" t="s"><v>0</v></c>', 'user'],
-    ['a text in several fonts', '<c r="A1" t="s"><v>1</v></c>', 'Jürgen'],
-    ['a text with its reading', '<c r="A1" t="s"><v>2</v></c>', '東'],
-    ['a line end of Windows', '<c r="A1" t="inlineStr"><is><t>a_x000D_ _x005F_x_</t></is></c>', 'a\r _x_'],
-    ['a text of its own', '<c r="A1" t="inlineStr"><is><t>a &lt; b</t></is></c>', 'a < b'],
+    ['a shared string', '<c r="A1" t="s"><v>0</v></c>', 'user'],
+    ['rich text', '<c r="A1" t="s"><v>1</v></c>', 'Jürgen'],
+    ['text with a phonetic guide', '<c r="A1" t="s"><v>2</v></c>', '東'],
+    ['an escaped carriage return', '<c r="A1" t="inlineStr"><is><t>a_x000D_ _x005F_x_</t></is></c>', 'a\r _x_'],
+    ['an inline string', '<c r="A1" t="inlineStr"><is><t>a &lt; b</t></is></c>', 'a < b'],
     ['a formula', '<c r="A1" t="str"><f>"a"&amp;"b"</f><v>ab</v></c>', 'ab'],
-    ['yes or no', '<c r="A1" t="b"><v>1</v></c>', 'TRUE'],
+    ['a boolean', '<c r="A1" t="b"><v>1</v></c>', 'TRUE'],
     ['a PIN', '<c r="A1" s="1"><v>471</v></c>', '0471'],
     ['a date', '<c r="A1" s="2"><v>46000</v></c>', '12/9/2025'],
     ['an amount', '<c r="A1" s="3"><v>1234.5</v></c>', '1234.5'],
-    ['two places', '<c r="A1" s="4"><v>1.1</v></c>', '1.10'],
-    ['more places than it shows', '<c r="A1" s="4"><v>1.234</v></c>', '1.234'],
+    ['two decimal places', '<c r="A1" s="4"><v>1.1</v></c>', '1.10'],
+    ['more decimal places than displayed', '<c r="A1" s="4"><v>1.234</v></c>', '1.234'],
     ['a long number', '<c r="A1"><v>493012345678</v></c>', '493012345678'],
-    ['a number as computed', '<c r="A1"><v>0.30000000000000004</v></c>', '0.3'],
+    ['a floating-point result', '<c r="A1"><v>0.30000000000000004</v></c>', '0.3'],
   ])('%s', (_, xml, text) => {
     expect(cellOf(xml)).toBe(text);
   });
 
-  it('a date of a workbook that counts from 1904', () => {
+  it('a date in the 1904 date system', () => {
     expect(cellOf('<c r="A1" s="2"><v>44538</v></c>', { properties: '<workbookPr date1904="1"/>' })).toBe('12/9/2025');
   });
 });
 
-it('gives a merged cell to all of its rows, and a title to none but its own', () => {
+it('repeats a merged cell in all of its rows, but not across columns', () => {
   const rows =
     '<row r="1"><c r="A1" t="str"><v>Users</v></c></row><row r="2"><c r="A2" t="str"><v>red</v></c><c r="B2"><v>1</v></c></row>' +
     '<row r="3"><c r="B3"><v>2</v></c></row><row r="5"><c r="A5"/><c r="B5"><v>3</v></c></row><row r="6"><c r="B6"><v>4</v></c></row>';
@@ -88,33 +89,33 @@ it('gives a merged cell to all of its rows, and a title to none but its own', ()
   ]);
 });
 
-it('says what a person does not see: hidden rows, formulas that were never computed, how others see a date', () => {
+it('notes hidden rows, uncalculated formulas and locale-dependent dates', () => {
   const cells =
     '<row r="1"><c r="A1"><v>1</v></c></row><row r="2" hidden="1"><c r="A2"><v>2</v></c></row><row r="3" hidden="1"><c r="A3"/></row>' +
     '<row r="4"><c r="A4"><f>A1+1</f><v></v></c><c r="B4" t="str"><f>""</f><v></v></c></row>' +
     '<row r="5"><c r="A5" s="2"><v>46000</v></c><c r="B5" s="2"><v>46001</v></c></row>';
   const book = readWorkbook(workbook(cells));
   expect(book.ok && book.value.notes.map(({ line, message }) => `${line}: ${message}`)).toEqual([
-    '2: the row is hidden, and read like the others',
-    '4: a formula has no value yet, and is read as empty',
-    '5: a date is read as month/day/year, and may look otherwise in the sheet',
+    '2: the row is hidden, but is read like any other',
+    '4: a formula has not been calculated, and is read as empty',
+    '5: a date is read as month/day/year, and may be displayed differently in the sheet',
   ]);
 });
 
-it('takes the first sheet that is not hidden, or the one that is named', () => {
+it('reads the first visible sheet, or the named one', () => {
   const book = workbook('<row r="2"><c r="B2"><v>2</v></c></row>');
   expect(readWorkbook(book)).toMatchObject({ ok: true, value: { sheet: 'Users & more', sheets: ['Users & more', 'Old'] } });
   expect(cellsOf(book)).toEqual([['', '2']]);
   expect(cellsOf(book, 'Lists')).toEqual([['1']]);
   expect(readWorkbook(book, 'New')).toMatchObject({
     ok: false,
-    problems: [{ message: 'has no sheet New', hint: 'it has Users & more, Old' }],
+    problems: [{ message: 'has no sheet New', hint: 'its sheets are Users & more, Old' }],
   });
 });
 
 it.each([
-  ['another archive', zipSync({ 'word/document.xml': strToU8('<a/>') }), 'no .xlsx workbook'],
-  ['half a workbook', workbook('').slice(0, 400), 'cannot be unpacked'],
-])('refuses %s', (_, bytes, words) => {
+  ['another archive', zipSync({ 'word/document.xml': strToU8('<a/>') }), 'not an .xlsx workbook'],
+  ['a truncated workbook', workbook('').slice(0, 400), 'cannot be read as a workbook'],
+])('rejects %s', (_, bytes, words) => {
   expect(readWorkbook(bytes)).toMatchObject({ ok: false, problems: [{ message: expect.stringContaining(words) }] });
 });

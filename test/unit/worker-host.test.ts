@@ -1,5 +1,5 @@
-// A worker's scheduler on fake time: every life starts and stops when the plan says, take-overs are ramped, orders
-// change what runs, and neither a missing grant nor a broken endpoint can leave load behind.
+// Tests a worker's scheduler on fake timers. Every session starts and stops as planned, takeovers are ramped, commands
+// change the load, and neither an expired grant nor a broken endpoint can leave load running.
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { isLoadLevel } from '../../node/report/builtin-metrics.ts';
@@ -42,7 +42,7 @@ const countsOf = (worker: FakeWorker) => {
 describe('the plan', () => {
   const stepOf = (endpoints: number) => scenarioOf({ endpoints, shape: [{ step: endpoints, for: '20s' }] });
 
-  it('starts a small step at once', async () => {
+  it('starts a small step immediately', async () => {
     const worker = await loaded(stepOf(90));
     await worker.pass(100);
     expect(worker.lives.map(({ dueMs }) => dueMs)).toEqual(Array(90).fill(1000));
@@ -83,7 +83,7 @@ describe('the plan', () => {
     expect(worker.of('delta')[0]?.health.latenessMsP99).toBeGreaterThan(500);
   });
 
-  it('starts and stops every life when it is due', async () => {
+  it('starts and stops every session on schedule', async () => {
     const worker = await loaded(scenarioOf(ramp));
     await worker.pass(30_000);
     expect(worker.lives.map(({ startedMs, dueMs }) => [startedMs, Math.round(dueMs)])).toEqual(
@@ -97,7 +97,7 @@ describe('the plan', () => {
     expect(countsOf(worker)).toEqual({ started: 10, finished: 10, failed: 0 });
   });
 
-  it('reports owned and active once a second, under the claims that ran', async () => {
+  it('reports owned and active endpoints once per second, with their claims', async () => {
     const worker = await loaded(scenarioOf(ramp));
     await worker.pass(12_500);
     const loads = worker.of('delta').map(({ load }) => load[0]);
@@ -106,7 +106,7 @@ describe('the plan', () => {
     expect(worker.of('delta')).toHaveLength(12);
   });
 
-  it('tells the most of a second that is over by its end', async () => {
+  it('reports the peak of a second even if it has passed by its end', async () => {
     const shape = [
       { step: 2, for: '1200ms' },
       { step: 10, for: '300ms' },
@@ -123,11 +123,11 @@ describe('the plan', () => {
     }
   });
 
-  it('is finished when its lives are over by themselves', async () => {
+  it('is finished when all its sessions end early', async () => {
     const worker = await loaded(scenarioOf(step), async (context) => context.joined());
     await worker.pass(1000);
     expect(worker.of('stopped')).toEqual([{ type: 'stopped', ids: ['0.1'], finished: true }]);
-    // What was planned was carried out, and is not missing from the run.
+    // The planned load was executed, so it is not missing from the run.
     await worker.pass(20_000);
     const loads = worker.of('delta').map(({ load }) => load[0]);
     expect(loads.at(15)).toMatchObject({ owned: 4, active: 0 });
@@ -135,8 +135,8 @@ describe('the plan', () => {
   });
 });
 
-describe('taking over', () => {
-  it('restarts what should run now at the ramp limit, and skips what is over', async () => {
+describe('takeover', () => {
+  it('restarts the current sessions at the restart rate, and skips finished ones', async () => {
     const worker = await loaded(scenarioOf({ endpoints: 10, shape: [{ step: 10, for: '60s' }] }), leaveWhenAsked, {
       fromMs: 20_000,
       restartRatePerS: 2,
@@ -148,7 +148,7 @@ describe('taking over', () => {
     expect(worker.lives.map(({ dueMs }) => dueMs)).toEqual(worker.lives.map(({ startedMs }) => startedMs));
   });
 
-  it('keeps to the limit when an order changes the plan meanwhile', async () => {
+  it('keeps the restart rate when a command changes the plan meanwhile', async () => {
     const load = { endpoints: 10, shape: [{ step: 10, for: '60s' }] };
     const worker = await loaded(scenarioOf(load), leaveWhenAsked, { fromMs: 20_000, restartRatePerS: 2 });
     await worker.pass(1_100);
@@ -157,7 +157,7 @@ describe('taking over', () => {
     expect(worker.lives.map(({ startedMs }) => startedMs)).toEqual([1000, 1500, 2000, 2500, 2500, 3000, 3500, 4000, 4500, 5000, 5500]);
   });
 
-  it('leaves the past out and runs the future as planned', async () => {
+  it('skips past sessions and runs future ones as planned', async () => {
     const worker = await loaded(scenarioOf(ramp), leaveWhenAsked, { fromMs: 24_500, restartRatePerS: 100 });
     await worker.pass(5_000);
     expect(worker.lives.map(({ endpointIndex }) => endpointIndex)).toEqual([0]);
@@ -165,8 +165,8 @@ describe('taking over', () => {
   });
 });
 
-describe('orders', () => {
-  it('stops with grace: drain, then given up and counted', async () => {
+describe('commands', () => {
+  it('stops gracefully: drains, then abandons and counts the remaining sessions', async () => {
     const stubborn: Behave = (context) => {
       context.joined();
       return context.endpointIndex === 0 ? new Promise(() => {}) : leaveWhenAsked(context, undefined as never);
@@ -179,7 +179,7 @@ describe('orders', () => {
     expect(worker.of('stopped')).toEqual([{ type: 'stopped', ids: ['7.1'], finished: false }]);
     await worker.pass(1200);
     expect(worker.of('stopped')[1]).toEqual({ type: 'stopped', ids: ['0.1'], finished: false });
-    // What a claim did last counts under its name too: another node may have had it by right.
+    // The last measurements of a claim carry its ID too, because another node may have been the rightful owner.
     const ends = worker.of('delta').flatMap(({ load }) => load.filter(({ finished, failed }) => finished + failed > 0));
     expect(ends.length).toBeGreaterThan(0);
     expect(ends.every(({ claims }) => claims.includes('0.1'))).toBe(true);
@@ -188,7 +188,7 @@ describe('orders', () => {
     expect(worker.lives).toHaveLength(4);
   });
 
-  it('scales up and down: who stays is not disturbed', async () => {
+  it('scales up and down without disturbing the remaining endpoints', async () => {
     const worker = await loaded(scenarioOf(step));
     await worker.pass(2_000);
     worker.send({ type: 'scale', scale: { group: 'people', factor: 2, atMs: 3_000 } });
@@ -206,7 +206,7 @@ describe('orders', () => {
     expect(worker.of('stopped')).toMatchObject([{ finished: true }]);
   });
 
-  it('resumes what was paused, also where it was taken over meanwhile', async () => {
+  it('resumes paused load, also after a takeover during the pause', async () => {
     const scale = (factor: number, atMs: number) => ({ type: 'scale' as const, scale: { group: '*', factor, atMs } });
     const worker = await loaded(scenarioOf(step));
     worker.send(scale(0, 2_000));
@@ -227,14 +227,14 @@ describe('orders', () => {
     expect(successor.activeCount()).toBe(4);
   });
 
-  it('scales a group that is not meant not at all', async () => {
+  it('does not scale a group that the command does not name', async () => {
     const worker = await loaded(scenarioOf(step));
     worker.send({ type: 'scale', scale: { group: 'others', factor: 3, atMs: 1_000 } });
     await worker.pass(5_000);
     expect(worker.lives).toHaveLength(4);
   });
 
-  it('waits for the facts of its meeting, and counts the wait', async () => {
+  it("waits for its meeting's values, and counts the wait as lateness", async () => {
     const meetings = { count: 2, provision: { url: 'http://127.0.0.1:9/m', save: { id: '$.id' } } };
     const worker = await loaded({ meetings, ...scenarioOf(step, { meetings: 'round-robin' }) });
     await worker.pass(1_000);
@@ -254,7 +254,7 @@ describe('orders', () => {
 });
 
 describe('the grant', () => {
-  it('stops all load by itself when it passes, not finished', async () => {
+  it('stops all load as unfinished when it expires', async () => {
     const worker = await loaded(scenarioOf(step), leaveWhenAsked, { grantMs: 5_000 });
     await worker.pass(3_000);
     worker.send({ type: 'grant', untilMs: 1000 + 8_000 });
@@ -266,14 +266,14 @@ describe('the grant', () => {
     expect(worker.of('stopped')).toEqual([{ type: 'stopped', ids: ['0.1'], finished: false }]);
   });
 
-  it('does not let an earlier grant that arrives late shorten it', async () => {
+  it('is not shortened by an older grant that arrives late', async () => {
     const worker = await loaded(scenarioOf(step), leaveWhenAsked, { grantMs: 15_000 });
     worker.send({ type: 'grant', untilMs: 2_000 });
     await worker.pass(10_000);
     expect(worker.activeCount()).toBe(4);
   });
 
-  it('gives load without any grant one second', async () => {
+  it('allows load without a grant for one second', async () => {
     const worker = await loaded(scenarioOf(step), leaveWhenAsked, { grantMs: -1_000_000 });
     await worker.pass(900);
     expect(worker.activeCount()).toBe(4);
@@ -286,12 +286,12 @@ describe('a broken endpoint', () => {
   it.each([
     ['rejects', async () => Promise.reject(new Error('bug'))],
     [
-      'throws at once',
+      'throws synchronously',
       () => {
         throw new Error('bug');
       },
     ],
-  ] as [string, Behave][])('that %s is counted as broken contract and hurts nobody else', async (_name, bug) => {
+  ] as [string, Behave][])('that %s counts as a contract violation and does not affect others', async (_name, bug) => {
     const worker = await loaded(scenarioOf(step), (context, lived) =>
       context.endpointIndex === 2 ? bug(context, lived) : leaveWhenAsked(context, lived),
     );
@@ -300,7 +300,7 @@ describe('a broken endpoint', () => {
     expect(countsOf(worker)).toEqual({ started: 4, finished: 3, failed: 1 });
   });
 
-  it('that fails before it is in counts as a failed life, later as a finished one', async () => {
+  it('that fails before joining counts as a failed session, and after joining as a finished one', async () => {
     const worker = await loaded(scenarioOf(step), async (context) => {
       if (context.endpointIndex === 0) context.joined();
       context.fail('reset', 'x');

@@ -1,4 +1,5 @@
-// Tests the start of worker processes: the choice of a usable `setpriv`, and the output of a worker that exits at once.
+// Tests the startup of worker processes: the choice of a usable `setpriv`, and the output of a worker that exits
+// immediately.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

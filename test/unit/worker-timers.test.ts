@@ -1,5 +1,5 @@
-// The worker's timers against a plain model: whatever is set and cancelled in whatever order, entries fire in due
-// order, never early, and no cancelled one ever.
+// Tests the worker's timers against a simple model. For any sequence of set and cancel calls, entries fire in due order
+// and never early, and canceled entries never fire.
 
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
@@ -20,7 +20,7 @@ afterEach(() => {
 const make = (): Timers =>
   createTimers({ nowMs: () => fakeNowMs(), onFired: (ms) => late.push(ms), onFault: (error) => faults.push(error) });
 
-it('fires in due order, and in order of setting among equals', async () => {
+it('fires in due order, and in insertion order for equal times', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(fc.record({ atMs: fc.integer({ min: 0, max: 200 }), cancel: fc.boolean() }), { maxLength: 200 }),
@@ -43,7 +43,7 @@ it('fires in due order, and in order of setting among equals', async () => {
   expect(Math.min(...late)).toBeGreaterThanOrEqual(0);
 });
 
-it('goes on after a callback that throws, and after thousands of cancelled entries', async () => {
+it('continues after a callback that throws, and after thousands of canceled entries', async () => {
   const timers = make();
   const fired: string[] = [];
   timers.at(10, () => {
@@ -57,7 +57,7 @@ it('goes on after a callback that throws, and after thousands of cancelled entri
   expect(faults).toHaveLength(1);
 });
 
-it('wakes whoever waits when the signal aborts, and only those', async () => {
+it('wakes only the waiters of the aborted signal', async () => {
   const timers = make();
   const one = new AbortController();
   const other = new AbortController();

@@ -1,5 +1,5 @@
-// The worker pool on worker processes that are plain objects: placing by cost, the answers to the core, a death with
-// everything that follows, and the kill of a worker that does not stop.
+// Tests the worker pool with mock worker processes: placement by cost, events sent to the core, recovery from a
+// worker's death, and killing a worker that does not stop.
 
 import { describe, expect, it } from 'vitest';
 import type { Shard } from '../../node/plan/plan-types.ts';
@@ -54,7 +54,7 @@ function lab(count: number, connectionsEach = 0) {
 }
 
 describe('the worker pool', () => {
-  it('starts one worker for each shard that is too large for any, and no more', () => {
+  it('starts exactly one worker for each oversized shard', () => {
     const { pool, workers, load, loadsOf } = lab(1, 500);
     pool.prepare([0, 1].map((shard) => ({ shard, epoch: 1 })));
     for (const worker of workers) worker.say({ type: 'ready' });
@@ -62,7 +62,7 @@ describe('the worker pool', () => {
     expect(workers.map((worker) => loadsOf(worker).length)).toEqual([1, 1]);
   });
 
-  it('answers prepared when all workers are ready, or one cannot be', () => {
+  it('emits prepared when all workers are ready or one fails', () => {
     const good = lab(2);
     good.pool.prepare([{ shard: 0, epoch: 1 }]);
     good.workers[0]?.say({ type: 'ready' });
@@ -78,7 +78,7 @@ describe('the worker pool', () => {
     expect(bad.events[1]).toMatchObject({ type: 'torn-down', failures: 0 });
   });
 
-  it('fails the preparation at once when a worker dies at startup, but not when one dies later', () => {
+  it('fails the preparation immediately when a worker dies at startup, but not when one dies later', () => {
     const claims = [{ shard: 0, epoch: 1 }];
     const early = lab(2);
     early.pool.prepare(claims);
@@ -93,7 +93,7 @@ describe('the worker pool', () => {
     expect(late.events).toEqual([]);
   });
 
-  it('tells a successor of the impairments that still hold', async () => {
+  it('sends the active impairments to a replacement worker', async () => {
     const { clock, workers, pool, ready } = lab(1);
     ready();
     const atMs = clock.nowMs();
@@ -121,14 +121,14 @@ describe('the worker pool', () => {
     for (const worker of workers) worker.say({ type: 'ready' });
     for (const shard of [2, 1, 0]) load(shard);
     expect(workers.map((worker) => loadsOf(worker).map(({ shard }) => shard.id))).toEqual([[2], [1, 0]]);
-    // What nobody foresaw, and what fits nowhere.
+    // An unplanned shard, and a shard that fits no worker.
     load(2);
     expect(workers).toHaveLength(3);
     load(5);
     expect(workers).toHaveLength(4);
   });
 
-  it('gives a restarted worker facts, grant and claims, from now on', async () => {
+  it('gives a restarted worker the meeting values, grant and claims, starting at the current time', async () => {
     const { clock, workers, deaths, pool, ready, load, loadsOf } = lab(1);
     ready();
     pool.grant(77);
@@ -152,7 +152,7 @@ describe('the worker pool', () => {
     expect(loadsOf(workers[1])[0]?.fromMs).toBe(6000);
   });
 
-  it('fails what a dead worker was at, and starts the next one ever later', async () => {
+  it("fails a dead worker's pending operations, and restarts it with backoff", async () => {
     const { clock, workers, events, pool, ready } = lab(1);
     ready();
     pool.provision({ shard: 2, epoch: 1 }, [1, 2]);
@@ -165,7 +165,7 @@ describe('the worker pool', () => {
     expect(workers.length).toBeLessThan(9);
   });
 
-  it('tells the core what stopped, also what it never had', () => {
+  it('reports stopped claims to the core, including claims that it never had', () => {
     const { workers, events, pool, ready, load } = lab(1);
     ready();
     load(0);
@@ -183,7 +183,7 @@ describe('the worker pool', () => {
     expect(events.slice(1)).toEqual([{ type: 'load-stopped', claims: [{ shard: 0, epoch: 1 }], finished: true }]);
   });
 
-  it('replaces a worker that hangs, but not one whose words wait because the node itself was paused', async () => {
+  it('replaces a hung worker, but not one whose messages are queued because the node was paused', async () => {
     const { clock, workers, ready, load, loadsOf } = lab(1);
     ready();
     load(0);
@@ -196,7 +196,7 @@ describe('the worker pool', () => {
     expect(loadsOf(workers[1])).toHaveLength(1);
   });
 
-  it('kills a worker that does not stop, which stops it', async () => {
+  it('kills a worker that does not stop, and reports its load as stopped', async () => {
     const { clock, workers, events, pool, ready, load } = lab(1);
     ready();
     load(0);
