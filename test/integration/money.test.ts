@@ -13,7 +13,7 @@ beforeAll(async () => {
 }, PATIENCE_MS);
 afterAll(() => kit.close());
 
-describe('money', () => {
+describe('cost', () => {
   it('is estimated by plan, for explicit and for automatically selected instances', { timeout: PATIENCE_MS }, async () => {
     const file = kit.scenario('priced', { holdS: 60 });
     const named = await kit.run('plan', file, '--on', 'aws:us-east-1:c7i.large=3');

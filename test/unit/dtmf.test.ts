@@ -65,7 +65,7 @@ describe('sending', () => {
   });
 });
 
-describe('hearing', () => {
+describe('detection', () => {
   it('detects digits as sent, including repeated digits and across timestamp wraparound', () => {
     expect(heard(dtmfPackets('1199*#AD', timing))).toEqual([...'1199*#AD'].map((digit) => [digit, 100]));
   });

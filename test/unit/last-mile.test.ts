@@ -1,4 +1,5 @@
-// The callers' last mile without a network: its language, the fate of packets, and what the engine measures behind it.
+// Tests caller link impairment without a network: the configuration syntax, per-packet decisions, and what the engine
+// measures behind an impaired link.
 
 import { describe, expect, it } from 'vitest';
 import { DelayLine } from '../../node/media/delay-line.ts';
@@ -20,21 +21,21 @@ const fatesOf = (lane: Lane, count: number, everyMs = 20): number[] =>
 const mean = (values: readonly number[]): number => values.reduce((sum, value) => sum + value, 0) / values.length;
 const expectNear = (value: number, asked: number, off = 0.05): void => expect(Math.abs(value / asked - 1), `${value}`).toBeLessThan(off);
 
-describe('the words', () => {
-  it('lets what is written win over the preset, and a direction over both', () => {
+describe('the configuration', () => {
+  it('lets explicit values override the preset, and per-direction values override both', () => {
     expect(mixShape.parse({ preset: '3g', bandwidth: '1Mbit', loss: '4%', down: { loss: '0%' } })).toMatchObject([
       { name: '3g', share: 1, up: { loss: 0.04, rateBps: 1e6, delayMs: 100 }, down: { loss: 0, rateBps: 1e6 } },
     ]);
   });
 
   it.each([
-    [{ share: '5%' }, 'impairs nothing'],
-    [{ delay: '10ms', jitter: '20ms' }, 'needs a delay of at least'],
+    [{ share: '5%' }, 'no impairment is set'],
+    [{ delay: '10ms', jitter: '20ms' }, 'needs at least as much delay'],
     [[{ preset: '3g' }, { preset: '4g', share: '5%' }], 'add up to 105%'],
-    [{ name: 'clean', loss: '1%' }, 'is taken'],
-  ])('refuses %j', (written, words) => expect(mixShape.safeParse(written).error?.message).toContain(words));
+    [{ name: 'clean', loss: '1%' }, 'is already in use'],
+  ])('rejects %j', (written, words) => expect(mixShape.safeParse(written).error?.message).toContain(words));
 
-  it('meets a share of few endpoints closely, and a fault meets its share of each network', () => {
+  it('matches a percentage closely with few endpoints, and a fault hits its percentage of each network', () => {
     for (let seed = 0; seed < 20; seed++) {
       const inMix = placesOf('mix', seed, 0);
       const inFault = placesOf('fault', seed, 0);
@@ -46,18 +47,18 @@ describe('the words', () => {
 });
 
 describe('a lane', () => {
-  it('repeats with its seed', () => {
+  it('is deterministic for a seed', () => {
     expect(fatesOf(laneOf('bad-wifi'), 500)).toEqual(fatesOf(laneOf('bad-wifi'), 500));
     expect(fatesOf(laneOf('bad-wifi', 2), 500)).not.toEqual(fatesOf(laneOf('bad-wifi'), 500));
   });
 
-  it('loses in bursts of the length and frequency asked for, and holds nothing back', () => {
+  it('drops bursts of the configured length and frequency, without delaying packets', () => {
     const fates = fatesOf(laneOf({ bursts: { every: '1s', length: '200ms' } }), 300_000, 10);
     expectNear(fates.filter((fate) => fate === LOST).length, 60_000);
     expectNear(fates.filter((fate, at) => fate === LOST && fates[at - 1] === (at - 1) * 10).length, 3000, 0.08);
   });
 
-  it('lets its bandwidth through, behind a queue that is bounded', () => {
+  it('passes its bandwidth through a bounded queue', () => {
     const waitsMs = fatesOf(laneOf({ bandwidth: '40kbit' }), 1000).flatMap((fate, at) => (fate === LOST ? [] : [fate - at * 20]));
     expectNear(waitsMs.length, 500);
     expect(Math.max(...waitsMs)).toBe(200 + 40);
@@ -65,7 +66,7 @@ describe('a lane', () => {
 });
 
 describe('the delay line', () => {
-  it('hands over datagrams of all sizes whole and in order, also after a stall', () => {
+  it('delivers datagrams of all sizes intact and in order, even after a stall', () => {
     const network = createStillNetwork();
     let nowMs = 0;
     const arrived: string[] = [];
@@ -83,7 +84,7 @@ describe('the delay line', () => {
     expect(arrived).toEqual(sent);
   });
 
-  it("is bounded, and says that it is the generator's doing", () => {
+  it('has a size limit, and taints the run on overflow', () => {
     const line = new DelayLine(createStillNetwork(), () => 0);
     const taker = { batch: 0, take() {} };
     let held = 0;
@@ -92,7 +93,7 @@ describe('the delay line', () => {
   });
 });
 
-/** One stream against an echo that takes no time. */
+/** Sets up one stream against a zero-latency echo. */
 async function echoedCall(isSecure = false) {
   const still = createStillNetwork();
   let nowMs = 0;
@@ -148,13 +149,13 @@ async function echoedCall(isSecure = false) {
   return { mile, stream, series, taints, digits, wire, pass };
 }
 
-describe('a stream behind a last mile', () => {
+describe('a stream behind an impaired link', () => {
   it.each([
     ['up', false],
     ['down', false],
     ['up', true],
     ['down', true],
-  ])('measures what is done to it %s (SRTP: %s), and none of it as its own lateness', async (direction, isSecure) => {
+  ])('measures %s impairments (SRTP: %s) without counting them as send lateness', async (direction, isSecure) => {
     const { mile, stream, series, taints, digits, pass } = await echoedCall(isSecure);
     mile.set(mixShape.parse({ [direction]: { loss: '20%', delay: '100ms', jitter: '9ms' } }));
     pass(100_000);
@@ -168,7 +169,7 @@ describe('a stream behind a last mile', () => {
     expect([reordered, Math.max(...series.values.sendLatenessMs), taints, digits]).toEqual([0, 0, [], ['4', '7']]);
   });
 
-  it('gets two impairments at once', async () => {
+  it('combines two impairments', async () => {
     const { mile, stream, pass } = await echoedCall();
     mile.set([...mixShape.parse({ down: { reorder: '5%' } }), ...mixShape.parse({ down: { duplicate: '10%' } })]);
     pass(100_000);
@@ -176,7 +177,7 @@ describe('a stream behind a last mile', () => {
     expectNear(stream.totals().duplicates, 500, 0.1);
   });
 
-  it('heals without loss or disorder', async () => {
+  it('heals without loss or reordering', async () => {
     const { mile, stream, pass } = await echoedCall();
     mile.set(mixShape.parse({ delay: '1s' }));
     pass(3000);
@@ -186,7 +187,7 @@ describe('a stream behind a last mile', () => {
     expect([mile.up, mile.down]).toEqual([null, null]);
   });
 
-  it.each([false, true])('says goodbye unless it is cut (%s), and nothing arrives afterwards', async (isCut) => {
+  it.each([false, true])('sends BYE unless the link is cut (%s), and receives nothing afterward', async (isCut) => {
     const { mile, stream, series, wire, pass } = await echoedCall();
     mile.set(mixShape.parse({ delay: '100ms' }));
     pass(1000);

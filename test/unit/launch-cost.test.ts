@@ -1,5 +1,5 @@
-// What `launch` and `plan` say of money before it is spent: both figures, what is in neither, and never a zero for what
-// is not known.
+// Tests the cost estimate of `launch` and `plan`: expected and worst-case cost, what is excluded, and that an unknown
+// cost is never shown as zero.
 
 import { describe, expect, it } from 'vitest';
 import { parseLaunchRequests } from '../../bootstrap/launch-request.ts';
@@ -30,17 +30,17 @@ function costOf(on: readonly string[], limits: LaunchLimits = {}, uplinkBps: num
 const EIGHT = ['aws:eu-central-1:c7i.xlarge=8'];
 
 describe('the cost of a launch', () => {
-  it('is shown as expected and at worst, with what is in neither', () => {
+  it('shows the expected cost, the worst case and the exclusions', () => {
     const cost = costOf(EIGHT);
     const [first = '', second = '', ...rest] = costLines(cost);
-    expect(first).toMatch(/^cost {8}about \d\.\d\d USD for 1\d m \d\d s of each machine, waiting included; at worst \d\.\d\d USD$/);
-    expect(second).toContain('their own timers do after 50 m');
-    expect(rest.join('\n')).toMatch(/8 x aws eu-central-1 c7i\.xlarge: machines \d.*disks .*addresses .*traffic \d\.\d\d USD/);
-    expect(rest.join('\n')).toMatch(/not in it: .*taxes/);
+    expect(first).toMatch(/^cost {8}about \d\.\d\d USD for 1\d m \d\d s per instance, including waits; at worst \d\.\d\d USD$/);
+    expect(second).toContain('the kill timers fire after 50 m');
+    expect(rest.join('\n')).toMatch(/8 x aws eu-central-1 c7i\.xlarge: instances \d.*disks .*addresses .*traffic \d\.\d\d USD/);
+    expect(rest.join('\n')).toMatch(/not included: .*taxes/);
     expect(cost.estimate.worstUsd).toBeGreaterThan(cost.estimate.expectedUsd ?? Number.NaN);
   });
 
-  it('is unknown, and no zero, where there is no price', () => {
+  it('is unknown rather than zero when there is no price', () => {
     const lines = costLines(costOf(['aws:mars-1:c7i.xlarge=8']));
     expect(lines.slice(0, 2)).toEqual(['cost        unknown', '  no price for aws mars-1 c7i.xlarge']);
     expect(lines.join('\n')).not.toContain('USD');
@@ -48,20 +48,20 @@ describe('the cost of a launch', () => {
     expect(mixed).toMatch(/^cost {8}unknown\n {2}no price table for rackspace\n {2}the others: about \d\.\d\d USD/);
   });
 
-  it('is nothing on machines of the operator', () => {
-    expect(costLines(costOf(['local:eu:c1=2']))).toEqual(['cost        nothing: nobody is paid for these machines']);
+  it('is none on self-hosted machines', () => {
+    expect(costLines(costOf(['local:eu:c1=2']))).toEqual(['cost        none: these instances are free']);
   });
 
-  it('has the traffic that the scenario tells of, and names whose it cannot know', () => {
+  it('includes predictable traffic, and names the groups whose traffic is unknown', () => {
     const [known, unknown] = [costOf(EIGHT), costOf(EIGHT, {}, null)];
-    // A thousand at 100 kbit/s for ten minutes: 7.5 GB at 9 cents.
+    // 1,000 endpoints at 100 kbit/s for ten minutes send 7.5 GB, at 0.09 USD per GB.
     expect(known.estimate.lines[0]?.egressUsd).toBeCloseTo(0.675, 1);
     expect(known.estimate.excluded).toEqual([]);
     expect(unknown.estimate.lines[0]?.egressUsd).toBe(0);
-    expect(unknown.estimate.excluded).toEqual([expect.stringMatching(/^traffic of callers: /)]);
+    expect(unknown.estimate.excluded).toEqual([expect.stringMatching(/^traffic of callers, /)]);
   });
 
-  it('is never more than a limit, because the machines end themselves before', () => {
+  it('never exceeds the cost limit, because the kill timers fire first', () => {
     const free = costOf(EIGHT);
     const limit = ((free.estimate.lateUsd ?? 0) + (free.estimate.worstUsd ?? 0)) / 2;
     const bound = costOf(EIGHT, { maxCostUsd: limit });
@@ -72,7 +72,7 @@ describe('the cost of a launch', () => {
     expect(refusedByCost(bound.estimate, free.estimate.totalUsd)).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
   });
 
-  it('falls with the time that a run may take and that machines have to join', () => {
+  it('decreases with shorter run and join time limits', () => {
     const [free, short] = [costOf(EIGHT), costOf(EIGHT, { joinWithinMs: 60_000, wallMsMax: 120_000 })];
     expect(short.estimate.totalUsd).toBeLessThan(free.estimate.totalUsd);
     expect(short.lifeMs).toBe(60_000 + 120_000 + 10 * 60_000);

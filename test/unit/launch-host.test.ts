@@ -1,4 +1,4 @@
-// What --host becomes in URLs and in the mesh.
+// Tests how --host is converted for URLs and mesh addresses.
 
 import { expect, it } from 'vitest';
 import { parseHost } from '../../node/commands/parts/launch-host.ts';
@@ -11,7 +11,7 @@ it.each([
   ['::1', '[::1]', '/ip6/::1', '::', true],
   ['127.0.0.1', '127.0.0.1', '/ip4/127.0.0.1', '0.0.0.0', true],
   ['localhost', 'localhost', '/dns/localhost', '0.0.0.0', true],
-  // Names that only begin so.
+  // Names that only start like a loopback address.
   ['127.example.org', '127.example.org', '/dns/127.example.org', '0.0.0.0', false],
   ['localhost.example.org', 'localhost.example.org', '/dns/localhost.example.org', '0.0.0.0', false],
 ])('%s', (text, inUrl, inMesh, anywhere, isLoopback) => {
@@ -20,6 +20,6 @@ it.each([
 });
 
 it.each(['http://load.example.org', 'load.example.org:4001', '[203.0.113.7]', '[::1]:4001', 'fe80::1%eth0', '', 'a b'])(
-  '%j is no address',
+  '%j is not a valid host',
   (text) => expect(parseHost(text)).toBeNull(),
 );

@@ -1,5 +1,5 @@
-// Launch records on disk: what was written is read again by another process, a damaged file is told and hides no other,
-// and no run id leaves the folder.
+// Tests launch records on disk: another process can read them, a corrupt file is reported without hiding the others,
+// and a run ID cannot escape the folder.
 
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,7 +23,7 @@ describe('the launch journal', () => {
     expect(createLaunchJournal(folder).read()).toEqual({ records: [], problems: [] });
   });
 
-  it('is read by another process, readable by nobody else, and forgets what is gone', () => {
+  it('is readable by another process, private to its owner, and can delete records', () => {
     const journal = createLaunchJournal(folder);
     const machines = [{ cloud: 'aws', region: 'us-east-1', id: 'i-1' }];
     const launched = {
@@ -41,7 +41,7 @@ describe('the launch journal', () => {
     expect(readdirSync(folder)).toEqual(['rb.json']);
   });
 
-  it('tells of a file that it cannot read, and still finds the others', () => {
+  it('reports an unreadable file and still returns the others', () => {
     const journal = createLaunchJournal(folder);
     journal.write(record('ra'));
     writeFileSync(join(folder, 'half.json'), '{"runId": "r');
@@ -51,18 +51,18 @@ describe('the launch journal', () => {
     expect(problems.map(({ code }) => code)).toEqual(['QUILT_LAUNCH_RECORD', 'QUILT_LAUNCH_RECORD']);
   });
 
-  it('takes no run id that is a path', () => {
-    expect(() => createLaunchJournal(folder).write(record('../up'))).toThrow('no run id');
+  it('rejects a run ID that is a path', () => {
+    expect(() => createLaunchJournal(folder).write(record('../up'))).toThrow('is not a valid run ID');
     expect(readdirSync(parent)).toEqual([]);
   });
 });
 
-describe('the journals of a user and of a folder', () => {
+describe('the user and project journals', () => {
   const warned: string[] = [];
   const warn = ({ message }: { readonly message: string }): void => void warned.push(message);
   beforeEach(() => void warned.splice(0));
 
-  it('have a launch both, and neither any more when it was ended from another folder', () => {
+  it('both record a launch, and both drop it when it is ended from another folder', () => {
     const project = join(parent, 'project');
     const launched = { ...record('ra'), launcher: { ...thisLauncher(), folder: project } };
     joinJournals([folder, join(project, LAUNCHES_FOLDER)], warn).write(launched);
@@ -73,18 +73,18 @@ describe('the journals of a user and of a folder', () => {
     expect([...readdirSync(folder), ...readdirSync(join(project, LAUNCHES_FOLDER)), ...warned]).toEqual([]);
   });
 
-  it('are one when the other cannot be written, and none refuses the launch', () => {
+  it('tolerate one unwritable folder, and reject the launch if none is writable', () => {
     writeFileSync(join(parent, 'file'), '');
     const closed = join(parent, 'file', 'launches');
     joinJournals([closed, folder], warn).write(record('ra'));
     expect(warned).toEqual([expect.stringContaining(`the launch of run ra is not recorded in ${closed}`)]);
     expect(createLaunchJournal(folder).read().records).toEqual([record('ra')]);
-    // Without its type launch.ts would show a stack trace.
+    // launch.ts would print a stack trace for any other error type.
     expect(() => joinJournals([closed], warn).write(record('ra'))).toThrow(NotRecorded);
-    expect(() => joinJournals([closed], warn).write(record('ra'))).toThrow(/^nothing is rented, .*ENOTDIR.*file/);
+    expect(() => joinJournals([closed], warn).write(record('ra'))).toThrow(/^nothing was launched, .*ENOTDIR.*file/);
   });
 
-  it('tell of a folder that cannot be read, and take no launcher that they do not understand', () => {
+  it('report an unreadable folder and ignore malformed optional fields', () => {
     mkdirSync(folder);
     writeFileSync(join(parent, 'file'), '');
     writeFileSync(

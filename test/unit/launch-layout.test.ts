@@ -45,7 +45,7 @@ const committeeFor = (on: string, flags?: LayoutFlags): string[] =>
 const refusal = (code: string, words: string) => ({ ok: false, problems: [{ code, message: expect.stringContaining(words) }] });
 
 describe('the committee', () => {
-  it('has five members above 50 load instances, and none up to there', () => {
+  it('has five members above 50 load instances, and none otherwise', () => {
     expect(committeeFor('aws:us-east-1:c7i.large=50')).toEqual([]);
     expect(committeeFor('aws:us-east-1:c7i.4xlarge=51@spot')).toEqual(['5 us-east-1 c7i.xlarge on-demand']);
     expect(committeeFor('aws:us-east-1:c7i.large=51', { committee: 0 })).toEqual([]);
@@ -88,7 +88,7 @@ describe('the committee', () => {
     expect(committeeFor('aws:us-east-1:c7i.large=60', { seedOn: ['gce:us-east1:e2-medium=2'], host: 'h' })).toEqual([]);
   });
 
-  it('is left out of a large launch on ssh hosts, which says so', () => {
+  it('is omitted from a large launch on ssh hosts, with a warning', () => {
     expect(layoutLines(unwrap(layoutOf('ssh:lab:host=60')))).toEqual([expect.stringContaining('must stay online')]);
   });
 
@@ -98,7 +98,7 @@ describe('the committee', () => {
     ['aws:us-east-1:c7i.large=4', ['aws:us-east-1:c7i.large=3@spot+'], 'spot instances'],
     ['aws:us-east-1:c7i.large=4', ['local:eu:c1=3'], 'cannot reach a local one'],
     ['aws:us-east-1:c7i.large=4093', [], 'at most 4096 nodes'],
-  ])('is refused for %s with seeds %s', (on, seedOn, words) => {
+  ])('is rejected for %s with seeds %s', (on, seedOn, words) => {
     expect(layoutOf(on, { committee: 3, seedOn })).toMatchObject(refusal('QUILT_COMMITTEE', words));
   });
 
@@ -116,7 +116,7 @@ describe('the committee', () => {
 });
 
 describe('disks', () => {
-  it('are left as they are for a small run', () => {
+  it('keep their default size for a small run', () => {
     expect(unwrap(layoutOf('aws:us-east-1:c7i.large=10')).requests).toEqual([expect.not.objectContaining({ dataGB: expect.anything() })]);
   });
 
@@ -151,14 +151,14 @@ describe('disks', () => {
 describe('--min-nodes', () => {
   const on = 'aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=10';
 
-  it('is refused below the number of instances that the load needs', async () => {
+  it('is rejected below the number of instances that the load needs', async () => {
     const planned = await planFor('1m', [{ cores: 44 }]);
     expect(layoutOf(on, { minNodes: { percent: 60 } }, planned)).toMatchObject({ ok: true, value: { minNodes: 12 } });
     expect(layoutOf(on, { minNodes: { count: 11 } }, planned)).toMatchObject(refusal('QUILT_MIN_NODES', 'at least 12 are required'));
     expect(layoutOf(on, { minNodes: { count: 21 } }, planned)).toMatchObject(refusal('QUILT_MIN_NODES', 'expects only 20'));
   });
 
-  it('counts load that is bound to a region against the instances there', async () => {
+  it('checks region-constrained load against the instances in that region', async () => {
     const planned = await planFor('1m', [{ cores: 4 }, { cores: 16, region: 'us-west-2' }]);
     expect(layoutOf(on, { minNodes: { count: 9 } }, planned).ok).toBe(true);
     expect(layoutOf(on, { minNodes: { count: 8 } }, planned)).toMatchObject(
@@ -167,7 +167,7 @@ describe('--min-nodes', () => {
     expect(misfitOf(planned.plan, requestsOf('aws:us-east-1:c7i.xlarge=10 aws:us-west-2:c7i.large=7'))).toContain('region=us-west-2');
   });
 
-  it('does not guess the size of an unknown instance type, and says so', async () => {
+  it('warns instead of guessing the size of an unknown instance type', async () => {
     const layout = unwrap(layoutOf('openstack:one:m1=10', { minNodes: { count: 1 } }, await planFor('1m', [{ cores: 500 }])));
     expect(layoutLines(layout).at(-1)).toContain('checked only when nodes join: the number of cores of openstack m1 is unknown');
   });
@@ -180,7 +180,7 @@ describe('--min-nodes', () => {
     expect(members.slice(-3).map(({ capabilities }) => capabilities.cores)).toEqual([4, 3, 99]);
   });
 
-  it('is checked in a plan for equal nodes', async () => {
+  it('is checked in a plan for identical nodes', async () => {
     const planned = await planFor('1m', [{ cores: 44 }]);
     const equal = { nodes: 1, cores: 4 };
     expect(placeOnMostNodes(planned, equal, { count: 2 })).toMatchObject(refusal('QUILT_MIN_NODES', 'expects only 1'));

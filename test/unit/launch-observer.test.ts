@@ -1,5 +1,5 @@
-// Tests that a launcher with a committee never takes its own absence for the end of the run, and that it starts the run
-// with a majority of the committee.
+// Tests that a launcher with a committee never mistakes its own disconnection for the end of the run, and that it
+// starts the run with a majority of the committee.
 
 import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -54,8 +54,8 @@ function observing(more: Partial<ObserveInit> = {}) {
   return { clock, world, observer, givenUp, warnings, resolved, leave };
 }
 
-describe('an observer that hears nobody', () => {
-  it('waits while the providers cannot be asked, and gives up when all are gone', async () => {
+describe('a disconnected observer', () => {
+  it('waits while the providers are unreachable, and gives up when all instances are gone', async () => {
     const { clock, world, givenUp } = observing();
     await clock.advance(10 * 60_000);
     Object.assign(world, { isOnline: false, state: 'gone' });
@@ -66,14 +66,14 @@ describe('an observer that hears nobody', () => {
     expect(givenUp).toMatchObject([{ exit: 'quorumLost' }]);
   });
 
-  it('warns once and lets the run go on while only the providers answer and the committee is up', async () => {
+  it('warns once and lets the run continue while only the providers respond and the committee is up', async () => {
     const { clock, warnings, givenUp } = observing();
     await clock.advance(50 * 60_000);
-    expect(warnings).toEqual([expect.stringContaining('the run may be going on')]);
+    expect(warnings).toEqual([expect.stringContaining('the run may still be active')]);
     expect(givenUp).toEqual([]);
   });
 
-  it('gives up after 2 minutes if a majority of the committee is gone while load instances stay on', async () => {
+  it('gives up after 2 minutes if a majority of the committee is gone while load instances keep running', async () => {
     const { clock, world, givenUp } = observing();
     world.members = ['c0', 'c1'];
     await clock.advance(60_000);
@@ -117,7 +117,7 @@ describe('an observer that hears nobody', () => {
     expect(resolved).toMatchObject([{ exit: 'stoppedByOperator' }]);
   });
 
-  it('takes the end of a run that it saw as it is', async () => {
+  it('accepts the result of a run whose end it observed', async () => {
     const { clock, world, resolved, leave } = observing();
     world.phase = 'sealed';
     leave({ exit: 'pass', message: 'done' });
@@ -125,7 +125,7 @@ describe('an observer that hears nobody', () => {
     expect(resolved).toEqual([{ exit: 'pass', message: 'done' }]);
   });
 
-  it('believes only the coordinator that the swarm is still forming', async () => {
+  it('trusts only the coordinator to confirm that the swarm is still forming', async () => {
     const from = (isCoordinator: boolean, phase: string) =>
       isConfirmedForming({ control: async () => ({ ok: true, value: { isCoordinator, phase } }) });
     expect(await Promise.all([from(true, 'forming'), from(false, 'forming'), from(true, 'sealed')])).toEqual([true, false, false]);
@@ -133,7 +133,7 @@ describe('an observer that hears nobody', () => {
 });
 
 describe('a committee of three', () => {
-  /** Instances that are running accept the program; the others have ended. */
+  /** Running instances accept the upload; the others have terminated. */
   async function upload(states: readonly Instance['state'][]) {
     const server = createServer((request, response) => request.resume().on('end', () => response.writeHead(204).end()));
     await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
@@ -168,7 +168,7 @@ describe('a committee of three', () => {
   it('starts without a member that fails to boot', async () => {
     const { ready, said } = await upload(['running', 'gone', 'running']);
     expect(ready).toMatchObject({ ok: true, value: [{ instance: { id: 'i-0' } }, { instance: { id: 'i-2' } }] });
-    expect(said).toEqual([expect.stringContaining('i-1 ended while it booted')]);
+    expect(said).toEqual([expect.stringContaining('i-1 terminated while booting')]);
   });
 
   it('fails the launch without a majority', async () => {

@@ -1,5 +1,5 @@
-// The coordinator's lease and the leases that it gives: P1 and the coordinator's half of P3, on the coordinator's own
-// clock.
+// Tests the coordinator's lease and the load leases that it grants (P1 and the coordinator's half of P3), on the
+// coordinator's own clock.
 
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
@@ -11,11 +11,11 @@ import { createScribe, type Scribe } from '../support/scribe.ts';
 import { STORY_PLAN } from '../support/story.ts';
 
 const { leaseMs, ownerLeaseMs, stopMs, downMarginMs } = DEFAULT_TIMING;
-/** Clocks may differ by a little: the coordinator trusts this share of what voters promise. */
+/** To allow for clock drift, the coordinator uses only this fraction of the lease that voters promise. */
 const actsMs = leaseMs * 0.97;
 const overdueMs = ownerLeaseMs + stopMs + downMarginMs;
 
-/** a leads `term`, elected by c and d, whom it asked at `atMs`; with a manifest known, it has sealed the roster of all five. */
+/** Makes a the leader of `term`, with votes requested from c and d at `atMs`. With a manifest, it has sealed the roster of all five. */
 function leaderA(term: number, atMs: number, hasManifest: boolean): { scribe: Scribe; one: OneNode } {
   const scribe = createScribe();
   for (const node of VOTERS) if (node !== 'a') scribe.hello(node);
@@ -34,12 +34,12 @@ function leaderA(term: number, atMs: number, hasManifest: boolean): { scribe: Sc
 
 const statusReport = (term: number, heartbeat: number, over: Partial<Extract<Message, { type: 'status-report' }>> = {}) =>
   ({ type: 'status-report', term, heartbeat, sentMs: 0, ...over }) as const;
-/** The heartbeat that the leader sent last, echoed by this node; what the leader answers. */
+/** Sends a status report from `from` that echoes the leader's latest heartbeat, and returns the leader's response. */
 const echo = (one: OneNode, from: NodeId, over: Parameters<typeof statusReport>[2] = {}, heartbeat = one.state.leader?.heartbeat ?? 0) =>
   sentTo(one.hear(from, statusReport(one.state.leader?.term ?? 0, heartbeat, over)), from, 'status-ack')[0];
 
-describe('a coordinator acts', () => {
-  it('for a lease after it asked for the votes that made it one', () => {
+describe('a coordinator holds its lease', () => {
+  it('for one lease period after requesting the votes that elected it', () => {
     const { one } = leaderA(2, 1000, false);
     expect(isActing(one.state, 1000 + actsMs - 1)).toBe(true);
     expect(isActing(one.state, 1000 + actsMs)).toBe(false);
@@ -51,8 +51,8 @@ describe('a coordinator acts', () => {
     ['three others', { b: 5000, c: 3000, d: 4000 }, 4000 + actsMs],
     ['all others, most of them only an old heartbeat', { b: 5000, c: 1000, d: 1000, e: 1000 }, 1000 + actsMs],
     ['itself and one other', { a: 5000, b: 5000 }, Number.NEGATIVE_INFINITY],
-    ['two others of whom one may not vote', { b: 5000, x: 5000, c: 2000 }, 2000 + actsMs],
-  ])('for a lease after it sent the latest heartbeat that a majority has echoed: %s', (_, echoes, untilMs) => {
+    ['two voters and one non-voter', { b: 5000, x: 5000, c: 2000 }, 2000 + actsMs],
+  ])('for one lease period after the latest heartbeat that a majority echoed: %s', (_, echoes, untilMs) => {
     const { one } = leaderA(2, 1000, true);
     const { leader } = one.state;
     if (leader === null) throw new Error('a leads');
@@ -61,7 +61,7 @@ describe('a coordinator acts', () => {
     expect(actingUntilMs(one.state, leader)).toBe(untilMs);
   });
 
-  it('until then and no longer: it resigns, says why, and answers no status report', () => {
+  it('until it expires, then resigns, reports why, and ignores status reports', () => {
     const { one } = leaderA(2, 1000, false);
     expect(one.tick(1000 + actsMs - 1).report).toEqual([]);
     const effects = one.tick(1000 + actsMs);
@@ -71,7 +71,7 @@ describe('a coordinator acts', () => {
     expect(isActing(one.state, 1000 + actsMs + 1)).toBe(false);
   });
 
-  it('not by echoes of those who may not vote', () => {
+  it('regardless of echoes from non-voters', () => {
     const { scribe, one } = leaderA(2, 1000, false);
     one.learn(['x', 'y', 'z'].map((node) => scribe.hello(node, { voter: false })));
     one.tick(2000);
@@ -81,7 +81,7 @@ describe('a coordinator acts', () => {
     expect(isActing(one.state, 1000 + actsMs)).toBe(true);
   });
 
-  it('not beyond a successor', () => {
+  it('only until it learns of a successor', () => {
     const { scribe, one } = leaderA(2, 1000, false);
     const effects = one.learn([
       scribe.elect(
@@ -96,15 +96,15 @@ describe('a coordinator acts', () => {
   });
 });
 
-describe('a lease for load', () => {
-  it('is given to members that echo a heartbeat of the last lease', () => {
+describe('a load lease', () => {
+  it('is granted to members that echo a heartbeat from the last lease period', () => {
     const { one } = leaderA(2, 1000, true);
     expect(one.state.chain.phase).toBe('claiming');
     one.tick(2000);
     expect(echo(one, 'b', { sentMs: 77 })).toMatchObject({ granted: true, settled: true, reportSentMs: 77, decision: one.state.chain.tip });
   });
 
-  it('is not given to strangers, nor to who echoes a heartbeat older than a lease, although it is heard', () => {
+  it('is denied to non-members and to members that echo an expired heartbeat', () => {
     const { scribe, one } = leaderA(2, 1000, true);
     one.learn([scribe.hello('stranger')]);
     for (let ms = 2000; ms <= 5000; ms += 500) {
@@ -116,7 +116,7 @@ describe('a lease for load', () => {
     expect(echo(one, 'b')?.granted).toBe(true);
   });
 
-  it('ends in down when a node no longer hears its coordinator, although the coordinator hears the node', () => {
+  it('ends with the node marked down when only the node-to-coordinator direction works', () => {
     const { one } = leaderA(2, 1000, true);
     const downs: string[] = [];
     for (let ms = 1100; ms <= 30_000; ms += 100) {
@@ -127,11 +127,11 @@ describe('a lease for load', () => {
       const answer = echo(one, 'b', {}, Math.min(4, one.state.leader?.heartbeat ?? 0));
       if (isDown) expect(answer?.granted).toBe(false);
     }
-    // Heartbeat 4 went out at 4 s: its echo earns a lease until 6.5 s, and nothing after.
+    // Heartbeat 4 was sent at 4 s, so echoing it earns a lease only until 6.5 s.
     expect(downs).toEqual([`b at ${Math.ceil((4000 + leaseMs + overdueMs) / 100) * 100}`]);
   });
 
-  it('is not settled, and nobody is counted out, before all leases of earlier terms have run out', () => {
+  it('is not settled, and no node is marked down, until all leases of earlier terms have expired', () => {
     const { one } = leaderA(3, 1000, true);
     const downs: number[] = [];
     for (let ms = 1100; ms <= 1000 + overdueMs + 200; ms += 100) {
@@ -142,7 +142,7 @@ describe('a lease for load', () => {
     expect(Math.min(...downs)).toBeGreaterThanOrEqual(1000 + overdueMs);
   });
 
-  it('leaves at once who gave its claims back', () => {
+  it('ends immediately for a node that released its claims', () => {
     const { scribe, one } = leaderA(2, 1000, true);
     one.tick(1500);
     one.at(1600);

@@ -1,5 +1,4 @@
-// What may be ended by somebody who did not launch it: the decision as a table, and who is taken for a launcher that is
-// gone.
+// Tests which runs may be reaped by a process that did not launch them, and how a dead launcher is detected.
 
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
@@ -12,24 +11,24 @@ import { memoryCloud } from '../support/clouds/memory.ts';
 
 const NOW = 1_900_000_000_000;
 
-describe('a run that may be left behind', () => {
+describe('a possibly abandoned run', () => {
   const cases: readonly [string, Partial<RunFacts>, Judgement][] = [
-    ['recorded here, at its end', { recordedEndMs: NOW }, 'over'],
-    ['recorded here, before its end', { recordedEndMs: NOW + 1 }, 'within'],
-    ['whose launcher is at work', { recordedEndMs: NOW + 1, launcher: 'alive' }, 'within'],
+    ['recorded locally, at its expiry', { recordedEndMs: NOW }, 'over'],
+    ['recorded locally, before its expiry', { recordedEndMs: NOW + 1 }, 'within'],
+    ['whose launcher is running', { recordedEndMs: NOW + 1, launcher: 'alive' }, 'within'],
     ['whose launcher died', { recordedEndMs: NOW + 1, launcher: 'gone' }, 'abandoned'],
-    ['whose launcher works on after its end, which it may have by another clock', { recordedEndMs: NOW, launcher: 'alive' }, 'within'],
-    ['marked as over by any clock while its launcher works', { markedEndMs: 0, launcher: 'alive' }, 'within'],
-    ['marked with an end that another clock may not have reached', { markedEndMs: NOW - CLOCK_SLACK_MS + 1 }, 'within'],
-    ['marked with an end that is over by any clock', { markedEndMs: NOW - CLOCK_SLACK_MS }, 'over'],
-    ['without any end', {}, 'unmarked'],
+    ['whose launcher is still running after the expiry, possibly due to clock skew', { recordedEndMs: NOW, launcher: 'alive' }, 'within'],
+    ['tagged as long expired while its launcher is running', { markedEndMs: 0, launcher: 'alive' }, 'within'],
+    ['tagged with an expiry within the clock skew allowance', { markedEndMs: NOW - CLOCK_SLACK_MS + 1 }, 'within'],
+    ['tagged with an expiry beyond the clock skew allowance', { markedEndMs: NOW - CLOCK_SLACK_MS }, 'over'],
+    ['without an expiry', {}, 'unmarked'],
   ];
   it.each(cases)('%s', (_title, facts, judgement) => {
     expect(judgeRun({ recordedEndMs: null, markedEndMs: null, launcher: 'unknown', ...facts }, NOW)).toBe(judgement);
   });
 });
 
-it('has the latest end of all its marks, whatever carries them, and no machines that are gone', () => {
+it('uses the latest expiry tag of any resource, and ignores terminated instances', () => {
   const instance = (runId: string, state: Instance['state'], expiresWallMs: number | null): Instance => ({
     id: 'i-1',
     runId,
@@ -56,7 +55,7 @@ it('has the latest end of all its marks, whatever carries them, and no machines 
   ]);
 });
 
-it('goes by no clock that is far from the vendor’s', () => {
+it("rejects a local clock that is far from the provider's", () => {
   const place = { cloud: 'aws', region: 'here' };
   const clockOf = (aheadMs: number | null) => wrongClock(place, { ...memoryCloud({ capacity: 1 }), clockAheadMs: () => aheadMs });
   expect([clockOf(null), clockOf(CLOCK_MS_MAX), clockOf(-CLOCK_MS_MAX)]).toEqual([null, null, null]);
@@ -65,11 +64,11 @@ it('goes by no clock that is far from the vendor’s', () => {
 });
 
 it.each([
-  [{ launcher: 'alive' }, 'its launcher is at work'],
-  [{ recordedEndMs: NOW + 1 }, 'its machines may live until 2030-03-17T17:46:40.001Z'],
-  [{ markedEndMs: NOW }, 'its time was over at 2030-03-17T17:46:40.000Z, and 5m more are allowed'],
-  [{}, 'nothing says how long'],
-] as const)('says why a run with %j is left alone', (facts, words) => {
+  [{ launcher: 'alive' }, 'its launcher is still running'],
+  [{ recordedEndMs: NOW + 1 }, 'its instances may run until 2030-03-17T17:46:40.001Z'],
+  [{ markedEndMs: NOW }, 'it expired at 2030-03-17T17:46:40.000Z, but has 5m of grace'],
+  [{}, 'it has no known expiry'],
+] as const)('explains why a run with %j is skipped', (facts, words) => {
   const run = {
     runId: 'r1',
     places: [],
@@ -80,20 +79,20 @@ it.each([
     launcher: 'unknown',
     ...facts,
   } as const;
-  expect(sentenceOf(leftAloneEvent(run, NOW))).toContain(`run r1 is left alone: ${words}`);
+  expect(sentenceOf(leftAloneEvent(run, NOW))).toContain(`run r1 is skipped: ${words}`);
 });
 
 describe('a launcher', () => {
   const here: Launcher = { ...thisLauncher(), machine: 'this one' };
   const { pid: endedPid } = spawnSync(process.execPath, ['--version']);
   const cases: readonly [string, Partial<Launcher>, string][] = [
-    ['is alive as long as its process is', {}, 'alive'],
-    ['is gone with its process', { pid: endedPid, startTicks: '1' }, 'gone'],
-    ['is gone when another process has its number', { startTicks: '1' }, 'gone'],
-    ['is gone when its computer was started again', { boot: 'before' }, 'gone'],
-    ['is not known on another computer', { boot: 'other', machine: 'other' }, 'unknown'],
-    ['is not known on a computer that cannot be told from others', { boot: 'other', machine: '' }, 'unknown'],
-    ['is not known in another container', { processSpace: 'pid:[1]', pid: endedPid }, 'unknown'],
+    ['is alive while its process is', {}, 'alive'],
+    ['is gone when its process has exited', { pid: endedPid, startTicks: '1' }, 'gone'],
+    ['is gone when its PID was reused', { startTicks: '1' }, 'gone'],
+    ['is gone after a reboot', { boot: 'before' }, 'gone'],
+    ['is unknown on another computer', { boot: 'other', machine: 'other' }, 'unknown'],
+    ['is unknown on a computer without a machine ID', { boot: 'other', machine: '' }, 'unknown'],
+    ['is unknown in another container', { processSpace: 'pid:[1]', pid: endedPid }, 'unknown'],
   ];
   it.each(cases)('%s', (_title, changes, state) => {
     expect(stateOfLauncher({ ...here, ...changes }, here)).toBe(state);

@@ -1,5 +1,4 @@
-// Every way in which a run ends, as the coordinator decides it: the reason and the exit with which the whole swarm
-// leaves.
+// Tests every way in which the coordinator ends a run, including the end reason and the exit status of all nodes.
 
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
@@ -32,26 +31,26 @@ const exits = (story: Story): Record<string, string> =>
 const phasesOf = (story: Story, node: NodeId): EntryOf<'phase'>[] =>
   (chainIn(story, node)?.decisions ?? []).filter((entry): entry is EntryOf<'phase'> => entry.kind === 'phase');
 
-/** The decision that ended the run: later ones only carry its reason on. */
+/** Returns the decision that ended the run. Later decisions only repeat its reason. */
 function endingOf(story: Story): { reason: EndReason | null; message: string } {
   const { reason, message } = phasesOf(story, 'seed').find(({ body }) => body.reason !== null)?.body ?? { reason: null, message: '' };
   return { reason, message };
 }
 
-/** Runs to the end and tells how it was ended and with what everybody left. */
+/** Runs to completion and returns the end reason and the distinct exit statuses. */
 function endOf(story: Story): { reason: EndReason | null; message: string; exits: string[] } {
   story.until(150_000);
-  expect(story.alive.size, 'everybody has left').toBe(0);
+  expect(story.alive.size, 'all nodes have exited').toBe(0);
   const { reason, message } = endingOf(story);
   return { reason, message, exits: [...new Set(Object.values(exits(story)))] };
 }
 
 describe('a run ends', () => {
-  it('when the plan has been carried out', () => {
+  it('when the plan has completed', () => {
     expect(endOf(started())).toMatchObject({ reason: 'completed', exits: ['pass'] });
   });
 
-  it('when the expected nodes never came', () => {
+  it('when the expected nodes never join', () => {
     const story = createStory(3);
     story.kill('n2');
     submit(story);
@@ -60,12 +59,12 @@ describe('a run ends', () => {
     expect(story.nowMs()).toBeLessThan(DEFAULT_TIMING.formMsMax + DEFAULT_TIMING.graceMs);
   });
 
-  it('when nobody submitted a scenario', () => {
+  it('when no scenario is submitted', () => {
     const story = createStory(2);
     expect(endOf(story)).toMatchObject({ reason: 'capacity-never-reached', message: 'no scenario was submitted' });
   });
 
-  it('before it starts when a shard has no place', () => {
+  it('before it starts when a shard cannot be placed', () => {
     const plan = planOf([shardOf(0, { needsMeetings: false }), shardOf(1, { costMillicores: 9999, needsMeetings: false })]);
     const story = started({}, 2, plan);
     const message = expect.stringMatching(
@@ -86,13 +85,13 @@ describe('a run ends', () => {
     expect(unplaceableCause(story.nodes.get('seed')!, plan)).toBe(cause);
   });
 
-  it.each(['prepare', 'provision'] as const)('when setting up takes too long: no answer to %s', (what) => {
+  it.each(['prepare', 'provision'] as const)('when setup times out: no response to %s', (what) => {
     const story = createStory(3, STORY_PLAN, [what]);
     submit(story, { setupMsMax: 5000 });
     expect(endOf(story)).toMatchObject({ reason: 'setup-failed', message: 'the nodes were not ready within 5 s' });
   });
 
-  it('not because the scenario waited longer for its nodes than setting up may take', () => {
+  it('normally when waiting for nodes took longer than the setup timeout', () => {
     const story = createStory(3);
     story.kill('n2');
     submit(story, { setupMsMax: 5000 });
@@ -103,9 +102,9 @@ describe('a run ends', () => {
 
   it.each<[string, Parameters<Story['give']>[1], string]>([
     ['a plan that cannot be loaded', { type: 'plan-failed', message: 'no such bundle' }, 'no such bundle'],
-    ['a meeting that cannot be made', { type: 'provision-failed', claim: { shard: 0, epoch: 1 }, message: 'HTTP 503' }, 'HTTP 503'],
+    ['a meeting that cannot be created', { type: 'provision-failed', claim: { shard: 0, epoch: 1 }, message: 'HTTP 503' }, 'HTTP 503'],
     ['workers that cannot run it', { type: 'prepared', claims: [], problem: 'no sipp here' }, 'no sipp here'],
-  ])('when setting up fails: %s', (_, event, message) => {
+  ])('when setup fails: %s', (_, event, message) => {
     const story = createStory(3, STORY_PLAN, ['prepare', 'provision']);
     submit(story);
     story.until(2000);
@@ -114,7 +113,7 @@ describe('a run ends', () => {
     expect(endingOf(story)).toEqual({ reason: 'setup-failed', message });
   });
 
-  it('when its limit has passed', () => {
+  it('when its time limit has passed', () => {
     const story = started({ wallMsMax: 9000 });
     expect(endOf(story)).toMatchObject({ reason: 'wall-limit' });
     expect(phasesOf(story, 'seed').find(({ body }) => body.phase === 'draining')?.body.atSwarmMs).toBeLessThan(9200);
@@ -126,13 +125,13 @@ describe('a run ends', () => {
     expect(endOf(story)).toMatchObject({ reason: 'aborted-by-threshold', message: 'p95 over 1 s' });
   });
 
-  it.each(['drain', 'now'] as const)('when the operator says so: %s', (mode) => {
+  it.each(['drain', 'now'] as const)('when the operator stops it: %s', (mode) => {
     const story = started();
     story.give('n1', { type: 'order', order: signedForTests({ order: 'stop', runId: 'run', mode, reason: 'enough' }) });
     expect(endOf(story)).toMatchObject({ reason: 'stopped' });
   });
 
-  it('not when the operator stops another run, or somebody else stops this one', () => {
+  it('normally despite a stop command for another run or with an invalid signature', () => {
     const story = started();
     story.give('n1', { type: 'order', order: signedForTests({ order: 'stop', runId: 'other', mode: 'now', reason: 'enough' }) });
     const forged = { ...signedForTests({ order: 'stop', runId: 'run', mode: 'now', reason: 'enough' }), signature: new Uint8Array([0]) };
@@ -142,7 +141,7 @@ describe('a run ends', () => {
   });
 });
 
-it('a scout is in the run and gets no shard and no vote', () => {
+it('a scout joins the run without a shard or a vote', () => {
   const story = createStory(3);
   story.join('scout');
   submit(story);
@@ -154,11 +153,11 @@ it('a scout is in the run and gets no shard and no vote', () => {
   expect(endOf(story)).toMatchObject({ reason: 'completed', exits: ['pass'] });
 });
 
-describe('a node whose machine is taken back', () => {
+describe('a node whose instance is reclaimed', () => {
   const why = { reason: 'the vendor takes the machine back', graceMsMax: 1000 };
 
   it.each<Partial<Manifest>>([{}, { onNodeLoss: { kind: 'fail' } }, { onNodeLoss: { kind: 'tolerate', percent: 1 } }])(
-    'hands over under any policy, and the run goes on: %j',
+    'hands over its shards under any policy, and the run continues: %j',
     (over) => {
       const story = started(over);
       const own = (story.nodes.get('n1')?.assignment?.owners ?? []).filter((owner) => owner === 'n1').length;
@@ -166,7 +165,7 @@ describe('a node whose machine is taken back', () => {
       story.give('n1', { type: 'signal', mode: 'leave', why });
       story.until(15_000);
       expect(story.lines.some((line) => line.includes(`{event:left,node:n1,claims:${own},reason:${why.reason}}`))).toBe(true);
-      // Nobody waited for a silence, and every shard has somebody.
+      // The handover did not wait for a timeout, and every shard has an owner.
       expect(story.lines.some((line) => line.includes('event:down,node:n1'))).toBe(false);
       expect(story.nodes.get('n0')?.assignment?.owners.every((owner) => owner !== null && owner !== 'n1')).toBe(true);
       story.until(150_000);
@@ -175,10 +174,10 @@ describe('a node whose machine is taken back', () => {
     },
   );
 
-  it('is no loss either once it says hello again, before it is admitted again', () => {
+  it('does not count as lost after it says hello again, before it is readmitted', () => {
     const story = started({ onNodeLoss: { kind: 'fail' } });
     story.give('n1', { type: 'signal', mode: 'leave', why });
-    // Counted out within a beat, and its node ended.
+    // The node is marked down within one heartbeat and then exits.
     story.until(15_000);
     const { log, config } = story.nodes.get('n1')!;
     const { voter, role, capabilities, addresses, version } = config;
@@ -190,7 +189,7 @@ describe('a node whose machine is taken back', () => {
     expect(endingOf(story).reason).toBe('completed');
   });
 
-  it('ends the run when there is no other', () => {
+  it('ends the run if it was the only load node', () => {
     const story = started({}, 1);
     story.give('n0', { type: 'signal', mode: 'leave', why });
     story.until(150_000);
@@ -198,7 +197,7 @@ describe('a node whose machine is taken back', () => {
   });
 });
 
-it('a joiner that only a deposed coordinator admitted is missing in the report', () => {
+it('a joiner admitted only by a deposed coordinator is reported as missing', () => {
   const story = started();
   const { config, coordinator } = story.nodes.get('n0')!;
   const { voter, role, capabilities, addresses, version } = config;
@@ -214,11 +213,11 @@ it('a joiner that only a deposed coordinator admitted is missing in the report',
 
 describe('a lost node', () => {
   it.each<[string, Partial<Manifest>, EndReason]>([
-    ['goes on elsewhere', {}, 'completed'],
+    ['has its load reassigned', {}, 'completed'],
     ['ends the run', { onNodeLoss: { kind: 'fail' } }, 'node-lost'],
-    ['is tolerated up to a share of the load', { onNodeLoss: { kind: 'tolerate', percent: 90 } }, 'completed'],
-    ['is not tolerated beyond that share', { onNodeLoss: { kind: 'tolerate', percent: 1 } }, 'node-lost'],
-  ])('by its policy %s', (_, over, reason) => {
+    ['is tolerated up to a percentage of the load', { onNodeLoss: { kind: 'tolerate', percent: 90 } }, 'completed'],
+    ['is not tolerated beyond that percentage', { onNodeLoss: { kind: 'tolerate', percent: 1 } }, 'node-lost'],
+  ])('depending on the policy, %s', (_, over, reason) => {
     const story = started(over);
     story.kill('n1');
     expect(endOf(story)).toMatchObject({ reason });
@@ -226,7 +225,7 @@ describe('a lost node', () => {
     expect(moved).toBe(over.onNodeLoss === undefined);
   });
 
-  it('whose shards fit nowhere else leaves a hole that the coordinator tells, once', () => {
+  it('whose shards fit nowhere else is reported once, by the coordinator', () => {
     const plan = planOf([0, 1].map((id) => shardOf(id, { costMillicores: 1200, needsMeetings: false })));
     const story = started({}, 2, plan);
     story.kill('n1');
@@ -235,9 +234,9 @@ describe('a lost node', () => {
     expect(told.map((line) => line.trim().split(/ +/)[1])).toEqual(['seed']);
   });
 
-  it('ends the run, whatever the policy, when it was the last one', () => {
+  it('ends the run under any policy if it was the last one', () => {
     const story = started({}, 2, { ...STORY_PLAN, durationMs: 40_000 });
-    // The swarm of seed and two nodes keeps its majority for the first loss only: the second node leaves in good order.
+    // A seed and two nodes keep quorum for only one loss, so the second node leaves gracefully.
     story.kill('n0');
     story.until(25_000);
     story.give('n1', { type: 'signal', mode: 'leave' });

@@ -1,5 +1,5 @@
-// The feed of the console, by hand: what watchers get when the swarm goes away before it told what its run came to,
-// what those get who come after the end, and who is asked when nobody looks.
+// Tests the console's live feed with manual timers: what clients receive when the swarm disappears before reporting,
+// what late clients receive, and when the feed polls without clients.
 
 import { expect, it } from 'vitest';
 import { fail, ok, type Result } from '../../node/base/errors.ts';
@@ -54,13 +54,13 @@ function lab(parts: Partial<Swarm> = {}, started: () => StartedView | null = () 
     swarm,
     place,
     due,
-    /** Somebody who looks: what came since the last time. */
+    /** Subscribes a client. `news` returns the messages received since its last call. */
     watcher(isOperator = true) {
       const messages: LiveMessage[] = [];
       const stop = feed.watch({ isOperator, send: (text) => messages.push(JSON.parse(text) as LiveMessage) > 0 });
       return { stop, news: () => messages.splice(0) };
     },
-    /** The next look is due. Answers how long the pause before it was. */
+    /** Runs the next poll and returns the delay that preceded it. */
     async turn(): Promise<number | null> {
       await settle();
       const [next] = due.splice(0);
@@ -94,7 +94,7 @@ const timelineOf = (...atMs: number[]): TimelineAnswer => ({
 });
 const typesOf = (messages: readonly LiveMessage[]): string[] => messages.map(({ type }) => type);
 
-it('tells what the run came to when its nodes are gone already, once, and to who comes later', async () => {
+it('sends the report once when the nodes are already gone, and also to late clients', async () => {
   const { watcher, swarm, turn } = lab();
   const { news } = watcher();
   await turn();
@@ -112,7 +112,7 @@ it('tells what the run came to when its nodes are gone already, once, and to who
   expect(watcher().news()).toMatchObject([{ type: 'timeline', isWhole: true }, { type: 'report', summary }, { type: 'away' }]);
 });
 
-it('asks nobody while nobody looks', async () => {
+it('does not poll without clients', async () => {
   const { watcher, turn, due } = lab();
   expect(due).toEqual([]);
   const { stop } = watcher();
@@ -122,7 +122,7 @@ it('asks nobody while nobody looks', async () => {
   expect(due).toEqual([]);
 });
 
-it('watches for the end of a far swarm also while nobody looks, and keeps it for who comes later', async () => {
+it('polls a remote swarm without clients until it ends, and keeps the result for late clients', async () => {
   const { swarm, turn, due, watcher } = lab({
     isFar: true,
     status: async () => statusIn('running'),
@@ -131,7 +131,7 @@ it('watches for the end of a far swarm also while nobody looks, and keeps it for
   expect(await turn()).toBe(1000);
   swarm.status = async () => statusIn('draining');
   expect(await turn()).toBe(1000);
-  expect(await turn(), 'the end is near: there is half a second for its report').toBe(100);
+  expect(await turn(), 'the report is available for only half a second, so polling speeds up').toBe(100);
   swarm.report = async () => written;
   await turn();
   swarm.status = async () => gone;
@@ -139,14 +139,14 @@ it('watches for the end of a far swarm also while nobody looks, and keeps it for
   swarm.timeline = async () => gone;
   await turn();
   await turn();
-  expect(due, 'it is known: nobody needs to be asked any more').toEqual([]);
+  expect(due, 'polling stops once the result is known').toEqual([]);
   const messages = watcher().news();
   expect(typesOf(messages)).toEqual(['state', 'timeline', 'report', 'away']);
   expect(messages[1]).toMatchObject({ isWhole: true, timeline: { atMs: [0, 1000, 2000, 3000] } });
   expect(messages[3]).toMatchObject({ isOver: true, heardWallMs: expect.any(Number) });
 });
 
-it('says when a swarm was heard last, and whether it was ending then', async () => {
+it('reports when a swarm last responded, and whether it was ending', async () => {
   const { swarm, turn, watcher } = lab({ isFar: true, status: async () => statusIn('running') });
   const { news } = watcher();
   await turn();
@@ -160,7 +160,7 @@ it('says when a swarm was heard last, and whether it was ending then', async () 
   expect(news().at(-1)).toMatchObject({ type: 'away', isOver: true });
 });
 
-it('forgets a run when another one answers, and gives everybody the whole of that', async () => {
+it('discards a run when another one responds, and sends the new run in full', async () => {
   const { swarm, turn, watcher } = lab({ status: async () => statusIn('sealed'), report: async () => written });
   swarm.timeline = async () => ok(timelineOf(0, 1000));
   const { news } = watcher();
@@ -176,7 +176,7 @@ it('forgets a run when another one answers, and gives everybody the whole of tha
   expect(typesOf(watcher().news())).toEqual(['state', 'timeline']);
 });
 
-it('keeps the better of two reports of a run, whichever comes last', async () => {
+it('keeps the better of two reports of a run, regardless of order', async () => {
   const reportOf = (windows: number, run: object): Result<RunReport> =>
     ok({ text: '', summary: { ...summary, run: { runId: 'r1', ...run }, integrity: { windows } } as unknown as RunReport['summary'] });
   const { swarm, watcher, turn } = lab({ status: async () => statusIn('running') });
@@ -189,14 +189,14 @@ it('keeps the better of two reports of a run, whichever comes last', async () =>
     await turn();
     return news().flatMap((message) => (message.type === 'report' ? [message.summary.run] : []));
   };
-  expect(await told(reportOf(3, { runId: 'r0' })), 'of another run').toEqual([]);
+  expect(await told(reportOf(3, { runId: 'r0' })), 'a report of another run').toEqual([]);
   expect(await told(reportOf(3, { madeAloneBy: 'one' }))).toEqual([{ runId: 'r1', madeAloneBy: 'one' }]);
   expect(await told(reportOf(2, { madeAloneBy: 'two' }))).toEqual([]);
   expect(await told(reportOf(2, {}))).toEqual([{ runId: 'r1' }]);
   expect(await told(reportOf(9, { madeAloneBy: 'one' }))).toEqual([]);
 });
 
-it('says at once that a run was started, before there is anything of it', async () => {
+it('announces a started run immediately, before it has any data', async () => {
   const { feed, place, watcher, turn } = lab({ report: async () => written }, () => begun);
   const { news } = watcher();
   await turn();
@@ -204,10 +204,10 @@ it('says at once that a run was started, before there is anything of it', async 
   place.isThere = false;
   feed.restart();
   expect(news()).toMatchObject([{ type: 'away', isOver: false, isForming: true }]);
-  expect(watcher().news()[0], 'to who comes now, too').toMatchObject({ isForming: true });
+  expect(watcher().news()[0], 'also for new clients').toMatchObject({ isForming: true });
 });
 
-it('has nothing of the run before for who comes when somebody else has begun another', async () => {
+it('sends new clients nothing of the previous run once another has started', async () => {
   let started: StartedView | null = null;
   const { swarm, watcher, turn } = lab({ report: async () => written }, () => started);
   const { stop } = watcher();
@@ -221,17 +221,17 @@ it('has nothing of the run before for who comes when somebody else has begun ano
   await turn();
   expect(new Set(typesOf(news()))).toEqual(new Set(['started', 'away']));
   await turn();
-  expect(news().at(-1), 'that nobody answers yet is no trouble').toMatchObject({
+  expect(news().at(-1), 'no response yet is not an error').toMatchObject({
     type: 'away',
     isOver: false,
     isForming: true,
     message: 'nothing runs',
   });
   started = null;
-  expect(typesOf(watcher().news()), 'what does not count any more is told to nobody').not.toContain('started');
+  expect(typesOf(watcher().news()), 'an obsolete start is not sent').not.toContain('started');
 });
 
-it('takes no answer about the run before when another was started meanwhile', async () => {
+it('ignores a late response about the previous run after another has started', async () => {
   const late = Promise.withResolvers<Result<RunReport>>();
   const { feed, place, watcher, turn } = lab({ report: () => late.promise }, () => begun);
   const { news } = watcher();
@@ -244,7 +244,7 @@ it('takes no answer about the run before when another was started meanwhile', as
   expect(new Set(typesOf(news()))).toEqual(new Set(['started', 'away']));
 });
 
-it('asks once more before its node is gone', async () => {
+it('polls once more before its node exits', async () => {
   const { feed, swarm, turn, watcher } = lab({ status: async () => statusIn('running') });
   const { news } = watcher();
   await turn();
@@ -255,7 +255,7 @@ it('asks once more before its node is gone', async () => {
   expect(typesOf(news())).toEqual(['report', 'away']);
 });
 
-it('tells operators what was started when there is something new about it, and those of them who come later', async () => {
+it('sends changes of the started command to operators, including late ones', async () => {
   let started: StartedView | null = null;
   const { turn, watcher } = lab({}, () => started);
   const { news } = watcher();
@@ -273,7 +273,7 @@ it('tells operators what was started when there is something new about it, and t
   const reader = watcher(false);
   started = { ...begun, said: ['2 machines are starting'] };
   expect(await told()).toEqual([started]);
-  expect(typesOf(reader.news()), 'who only reads').not.toContain('started');
+  expect(typesOf(reader.news()), 'a read-only client').not.toContain('started');
 });
 
 const note = (number: number, text: string): EventNote => ({ number, atSwarmMs: number * 10_000, level: 'info', kind: 'join', text });
@@ -286,7 +286,7 @@ const eventsIn = (messages: readonly LiveMessage[]): unknown[] =>
     message.type === 'events' ? [[message.isWhole, ...message.events.map(({ atMs, text }) => `${text} ${atMs}`)]] : [],
   );
 
-it('tells what happened once, then what is new, and all of it again when T0 is known', async () => {
+it('sends all events once, then only new ones, and all again when T0 is known', async () => {
   const { swarm, turn, watcher } = lab({ status: async () => statusWith([note(1, 'a')], null) });
   const { news } = watcher();
   await turn();
@@ -300,13 +300,13 @@ it('tells what happened once, then what is new, and all of it again when T0 is k
   expect(eventsIn(news()), 'once').toEqual([[false, 'c -20000']]);
   swarm.status = async () => statusWith([note(1, 'c'), note(4, 'd')], 50_000, 'successor');
   await turn();
-  expect(eventsIn(news()), 'of a successor what is newer').toEqual([[false, 'd -10000']]);
+  expect(eventsIn(news()), 'only newer events from a successor').toEqual([[false, 'd -10000']]);
   swarm.status = async () => gone;
   await turn();
-  expect(eventsIn(watcher().news()), 'also when the swarm is gone').toEqual([[true, 'a -40000', 'b -30000', 'c -20000', 'd -10000']]);
+  expect(eventsIn(watcher().news()), 'even after the swarm is gone').toEqual([[true, 'a -40000', 'b -30000', 'c -20000', 'd -10000']]);
 });
 
-it('asks a successor for the whole again, once it was sent what others have', async () => {
+it('requests the full timeline from a successor again after it has caught up', async () => {
   const asked: (number | undefined)[] = [];
   const answerOf = (node: string) => async (fromMs: number | undefined) => {
     asked.push(fromMs);
@@ -322,7 +322,7 @@ it('asks a successor for the whole again, once it was sent what others have', as
   expect(asked.flatMap((fromMs, look) => (fromMs === undefined ? [look] : []))).toEqual([5, 15, 30]);
 });
 
-it('takes what was written down of the last seconds when nobody answers any more, once', async () => {
+it('loads the stored final seconds once when the swarm stops responding', async () => {
   const { swarm, turn, watcher } = lab({ status: async () => statusIn('running'), timeline: async () => ok(timelineOf(0, 1000)) });
   const { news } = watcher();
   await turn();

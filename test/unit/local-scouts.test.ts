@@ -1,4 +1,4 @@
-// What `run` says of scouts and faults before anything starts.
+// Tests the scout and fault checks that `run` performs before it starts.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -24,13 +24,13 @@ function written(name: string, text: string): string {
 }
 
 it.each([
-  ['a fault without a scout', stall(), [], /one scout, and this run has none/],
-  ['a fault that is not allowed', stall(), ['labels: { role: web }'], /only watches/],
-  ['too few for a pick', stall('2'), [WILLING], /2 scouts, and this run has 1/],
-  ['too few to wait for', 'scouts: 2', [WILLING], /waits for 2 scouts/],
-  ['one name twice', '', ['labels: { host: a }', 'labels: { host: a }'], /called a too/],
-  ['a label that series use', '', ['labels: { group: a }'], /group is a tag/],
-  ['two that will do', stall('2'), [WILLING, WILLING], /^host0 host1$/],
+  ['a fault without a scout', stall(), [], /one scout, but this run has none/],
+  ['a fault that is not allowed', stall(), ['labels: { role: web }'], /only monitors/],
+  ['too few scouts for pick', stall('2'), [WILLING], /2 scouts, but this run has 1/],
+  ['fewer scouts than expected', 'scouts: 2', [WILLING], /waits for 2 scouts/],
+  ['a duplicate name', '', ['labels: { host: a }', 'labels: { host: a }'], /already named a/],
+  ['a label that conflicts with a series tag', '', ['labels: { group: a }'], /group conflicts with a metric tag/],
+  ['two suitable scouts', stall('2'), [WILLING, WILLING], /^host0 host1$/],
 ])('%s', { timeout: 60_000 }, async (_, rest, files, said) => {
   const file = written('cast.yaml', LOAD + rest);
   const prepared = await prepareRun(file, { variable: {}, tag: {} });

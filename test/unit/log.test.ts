@@ -1,4 +1,4 @@
-// Bounds and refusals of the log, case by case; its order independence is a property (test/property/log.test.ts).
+// Tests the limits and rejections of the replicated log. Order independence is covered by test/property/log.test.ts.
 
 import { describe, expect, it } from 'vitest';
 import { BOUNDS } from '../../node/core/config.ts';
@@ -14,12 +14,12 @@ const after = (entry: Entry, over: Partial<EntryDraft> = {}): Entry =>
 describe('the log', () => {
   it.each<[string, Partial<EntryDraft>, string | null]>([
     ['the next entry', {}, null],
-    ['another predecessor', { prev: 'f00d' }, 'broken-chain'],
-    ['a clock that stands still', { lamport: 1 }, 'bad-lamport'],
-    ['a clock out of all bounds', { lamport: Number.MAX_SAFE_INTEGER }, 'bad-lamport'],
-    ['another version of what is held', { seq: 1, prev: '', lamport: 2 }, 'fork'],
-    ['more than an author may write', { seq: BOUNDS.entriesPerAuthorMax + 1 }, 'too-many-entries'],
-  ])('judges %s', (_, over, refusal) => {
+    ['a different predecessor', { prev: 'f00d' }, 'broken-chain'],
+    ['a Lamport clock that does not advance', { lamport: 1 }, 'bad-lamport'],
+    ['an out-of-range Lamport clock', { lamport: Number.MAX_SAFE_INTEGER }, 'bad-lamport'],
+    ['a conflicting version of a stored entry', { seq: 1, prev: '', lamport: 2 }, 'fork'],
+    ['more entries than an author may write', { seq: BOUNDS.entriesPerAuthorMax + 1 }, 'too-many-entries'],
+  ])('evaluates %s', (_, over, refusal) => {
     const log = createLog();
     const first = bye();
     ingest(log, first, []);
@@ -27,7 +27,7 @@ describe('the log', () => {
     expect(log.size).toBe(refusal === null ? 2 : 1);
   });
 
-  it('holds a bounded number of entries that wait, and still takes those in order', () => {
+  it('limits pending entries and still accepts in-order ones', () => {
     const log = createLog();
     let refusals = 0;
     for (let seq = 2; seq < BOUNDS.pendingEntriesMax + 12; seq++) {
@@ -38,13 +38,13 @@ describe('the log', () => {
     expect(heldSeq(log, 'ann')).toBe(1);
   });
 
-  it('holds a bounded number of authors', () => {
+  it('limits the number of authors', () => {
     const log = createLog();
     for (let index = 0; index < BOUNDS.authorsMax; index++) expect(ingest(log, bye({ author: `author-${index}` }), [])).toBeNull();
     expect(ingest(log, bye({ author: 'one-more' }), [])).toBe('too-many-authors');
   });
 
-  it('is not led by a wild clock of one author to where nobody could write any more', () => {
+  it("stays writable after one author's extreme Lamport clock", () => {
     const log = createLog();
     expect(ingest(log, bye({ author: 'wild', lamport: Math.floor(Number.MAX_SAFE_INTEGER / 2) }), [])).toBeNull();
     for (let turn = 0; turn < 3; turn++) {
@@ -55,8 +55,8 @@ describe('the log', () => {
     expect(heldSeq(log, 'me')).toBe(3);
   });
 
-  it('asserts that own entries continue the own log', () => {
+  it('asserts that local entries continue the local log', () => {
     const log = createLog();
-    expect(() => appendOwn(log, bye({ seq: 2, prev: 'x' }))).toThrow('own entry does not continue own log');
+    expect(() => appendOwn(log, bye({ seq: 2, prev: 'x' }))).toThrow('a local entry does not continue the local log');
   });
 });

@@ -19,7 +19,7 @@ const linesOf = (path: string): Record<string, unknown>[] =>
     .map((line) => JSON.parse(line));
 
 describe('the log', () => {
-  it('is on the disk as soon as a line was logged, readable by its owner only', () => {
+  it('writes each line synchronously to a file that only its owner can read', () => {
     const path = join(folder, 'node.log');
     const log = createLogger({ path, fields: { node: 'abc' } });
     log.info({ term: 3 }, 'became coordinator');
@@ -31,7 +31,7 @@ describe('the log', () => {
     log.flush();
   });
 
-  it('survives a process that ends at once', () => {
+  it('survives an immediate process exit', () => {
     const path = join(folder, 'node.log');
     const script = `import { createLogger } from ${JSON.stringify(new URL('../../node/adapters/logger.ts', import.meta.url).href)};
       createLogger({ path: ${JSON.stringify(path)} }).error({}, 'last words'); process.exit(1);`;
@@ -39,7 +39,7 @@ describe('the log', () => {
     expect(linesOf(path).map((line) => line.msg)).toEqual(['last words']);
   });
 
-  it('never holds a secret, however deep or in whatever text it stands', () => {
+  it('redacts secrets at any depth and within text', () => {
     const path = join(folder, 'node.log');
     const ticket = `quilt2-${'Secret_Ticket-0123456789'.repeat(10)}`;
     const log = createLogger({ path, level: 'debug' });
@@ -55,7 +55,7 @@ describe('the log', () => {
     expect(linesOf(path)[1]).toMatchObject({ bytes: '<4 bytes>', big: '10' });
   });
 
-  it('stops growing at its bound and counts what it lost', () => {
+  it('stops growing at its size limit and counts dropped lines', () => {
     const path = join(folder, 'node.log');
     const log = createLogger({ path, bytesMax: 1000 });
     for (let line = 0; line < 100; line++) log.info({ line }, 'again and again');
@@ -63,7 +63,7 @@ describe('the log', () => {
     expect(log.lost()).toBe(100 - linesOf(path).length);
   });
 
-  it('keeps its last lines at hand, cut where they are long, also those that the file had no room for', () => {
+  it('keeps a truncated tail in memory, including lines that did not fit in the file', () => {
     const log = createLogger({ path: join(folder, 'node.log'), bytesMax: 1000 });
     for (let line = 0; line < 300; line++) log.info({ line, ticket: 'quilt1-AAAAAAAAAAAAAAAAAAAA', text: 'x'.repeat(5000) }, 'again');
     const tail = log.tail();
@@ -74,7 +74,7 @@ describe('the log', () => {
     expect(tail.join('')).not.toContain('quilt1-');
   });
 
-  it.runIf(existsSync('/dev/full'))('on a full disk loses lines and nothing else', () => {
+  it.runIf(existsSync('/dev/full'))('only drops lines when the disk is full', () => {
     const log = createLogger({ path: '/dev/full' });
     for (let line = 0; line < 20; line++) log.info({ line }, 'x');
     log.flush();

@@ -6,9 +6,9 @@ describe('following a log', () => {
     ['nothing was shown yet', [], ['a', 'b'], ['a', 'b']],
     ['nothing is new', ['a', 'b'], ['a', 'b'], []],
     ['two are new', ['a', 'b'], ['a', 'b', 'c', 'd'], ['c', 'd']],
-    ['the tail moved on', ['a', 'b'], ['b', 'c'], ['c']],
+    ['the tail has advanced', ['a', 'b'], ['b', 'c'], ['c']],
     ['everything that was shown is gone', ['a', 'b'], ['x', 'y'], ['x', 'y']],
-    ['a node that started again', ['a'], [], []],
+    ['the node has restarted', ['a'], [], []],
   ])('%s', (_name, shown, lines, expected) => {
     expect(newLines(shown, lines)).toEqual(expected);
   });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { LongestAnswer } from '../../node/http/longest-answer.ts';
 
-it('a slow start is forgotten once quick answers came for a while, and the few of a slow target are not', () => {
+it('forgets a slow start after many fast responses, but keeps the maximum of a slow target', () => {
   const longest = new LongestAnswer();
   longest.note(8_000, 8_000);
   for (let atMs = 8_010; atMs <= 9_000; atMs += 10) longest.note(5, atMs);

@@ -1,5 +1,5 @@
-// The search for capacity against a queue that is arithmetic, the law against points that were made by it, and what is
-// said of both.
+// Tests the capacity search against a simulated queue, the Universal Scalability Law fit against points that it
+// generated, and the text of both reports.
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -34,7 +34,7 @@ const byFailures: Judge = (seconds) => {
   return { selector: 'failed', expression: 'rate<1%', unit: 'percent', observed, limit: 0.01, state, abortOnFail: false, samples };
 };
 
-/** Callers who dial once and stay, on a bridge that refuses those beyond its ports or, if it `crashes`, drops all. */
+/** Simulates callers that dial once and stay. The bridge rejects callers beyond its port count or, if `crashes` is set, drops all calls. */
 function bridge(ports: number, crashes: boolean): Twist {
   let [planned, active] = [0, 0];
   return (load) => {
@@ -46,7 +46,7 @@ function bridge(ports: number, crashes: boolean): Twist {
   };
 }
 
-/** A queue without a bound, whose latency must stay under 200 ms. */
+/** Runs a search against an unbounded queue whose latency must stay below 200 ms. */
 function searched(capacity: number, twist: Twist = () => ({}), need?: number, judge = byLatency): Sizing {
   const search = createSearch({ from: 50, upTo: 1000, isWhole: true, precision: 0.05, holdS: 10, patienceS: 60 }, { beginS: 0, fullS: 1 });
   const rng = createRng(capacity);
@@ -89,14 +89,14 @@ function searched(capacity: number, twist: Twist = () => ({}), need?: number, ju
 }
 
 describe('the search', () => {
-  it.each([37, 101, 333, 399, 950])('finds a capacity of %d, whatever backlog its own steps leave', (capacity) => {
+  it.each([37, 101, 333, 399, 950])('finds a capacity of %d despite the backlog that its own steps leave', (capacity) => {
     const { carries, limit } = searched(capacity);
     expect(carries?.load).toBeGreaterThanOrEqual(capacity * 0.95);
     expect(carries?.load).toBeLessThanOrEqual(capacity);
     expect(limit?.load).toBeGreaterThan(capacity);
   });
 
-  it('stays within its bound, and claims no more than that', () => {
+  it('stays within its upper limit and claims no more than that', () => {
     const sizing = searched(5000, undefined, 9000);
     expect(sizing.steps.map(({ load }) => load)).toEqual([50, 100, 200, 400, 800, 1000, 1000]);
     expect(sizingText(sizing)).toMatch(/at least 1,000 users.*was not measured/s);
@@ -107,44 +107,44 @@ describe('the search', () => {
 
   it.each<[string, Twist]>([
     ['a cold start', (_, atS) => (atS < 30 ? { latencyMs: 3000 - 95 * atS } : {})],
-    ['a hiccup', (_, atS) => (atS === 19 ? { latencyMs: 900 } : {})],
+    ['a latency spike', (_, atS) => (atS === 19 ? { latencyMs: 900 } : {})],
   ])('waits out %s', (_, twist) => expect(searched(5000, twist).limit).toBeNull());
 
-  it.each([15, 45])('is not taken in by the calm between failures that come every %d s', (everyS) => {
+  it.each([15, 45])('is not misled by the quiet periods between failures every %d s', (everyS) => {
     const sizing = searched(5000, (load, atS) => ({ started: load, failed: atS % everyS >= everyS - 2 ? load : 0 }), 20, byFailures);
-    expect(sizingText(sizing)).toMatch(/held at no load.*held for 10 s, but not when tried again/s);
+    expect(sizingText(sizing)).toMatch(/did not hold at any tested load.*held for 10 s, but not when repeated/s);
     expect(exitOf(sizing)).toBe('thresholdFailed');
   });
 
   it.each([
     [0.02, 'thresholdFailed'],
     [0.002, 'pass'],
-  ])('tells a share of %f that fails by chance from one of 0.01', (share, exit) => {
+  ])('distinguishes a random failure rate of %f from 0.01', (share, exit) => {
     const rng = createRng(1);
     const twist: Twist = () => ({ started: 10, failed: Number(rng.float() < 10 * share) });
     for (let round = 0; round < 2; round++) expect(exitOf(searched(5000, twist, undefined, byFailures))).toBe(exit);
   });
 
-  it('confirms no share on too few samples', () => {
+  it('does not confirm a rate from too few samples', () => {
     const sizing = searched(5000, () => ({ started: 1 }), 20, byFailures);
-    expect(sizingText(sizing)).toMatch(/may carry 1,000 users.*0 % of 120: too few/s);
+    expect(sizingText(sizing)).toMatch(/may sustain 1,000 users.*0 % of 120: too few/s);
     expect(exitOf(sizing)).toBe('thresholdFailed');
   });
 
   it.each([
     ['failures', false, byFailures],
-    ['the time to set up', false, byLatency],
-    ['failures, when an overload drops all', true, byFailures],
-  ])('sizes standing calls by %s', (_, crashes, judge) => {
+    ['setup time', false, byLatency],
+    ['failures, when overload drops all calls', true, byFailures],
+  ])('sizes long-lived calls by %s', (_, crashes, judge) => {
     const sizing = searched(5000, bridge(11, crashes), undefined, judge);
-    expect(sizingText(sizing)).toContain('It carries 11 users, and not 12');
+    expect(sizingText(sizing)).toContain('The target sustains 11 users, but not 12');
     expect(exitOf(sizing)).toBe('pass');
   });
 
   it.each([
     ['call_failed', 'h323_call_failed', 'h323_calls', { kind: 'counter', sum: 200 }],
     ['webrtc_dropped', 'webrtc_dropped', 'webrtc_join_failed', { kind: 'rate', pass: 0, total: 200 }],
-  ] as const)('counts those who still stand as good in %s', (metric, ended, begun, data) => {
+  ] as const)('counts calls that are still active as successful in %s', (metric, ended, begun, data) => {
     const series = [
       { metric: begun, tags: {}, data },
       { metric: ended, tags: {}, data: { kind: 'rate', pass: 1, total: 1 } },
@@ -156,44 +156,44 @@ describe('the search', () => {
     expect(judgeStretch([{ node: 'a', window }], { thresholds, metrics }, 0, 1000)).toMatchObject([{ observed: 0.005, state: 'pass' }]);
   });
 
-  it('does not blame the target for the generator', () => {
+  it('does not attribute a generator limit to the target', () => {
     const sizing = searched(5000, (load) => (load > 300 ? { latencyMs: 900, tainted: ['worker stalled'] } : {}));
     expect(sizingText(sizing)).toMatch(/at least 300 users.*the generator was the limit \(worker stalled\)/s);
     expect(exitOf(sizing)).toBe('generatorOverloaded');
   });
 
-  it('does not count users who are gone as carried', () => {
+  it('does not count absent users as sustained', () => {
     const sizing = searched(5000, (load) => ({ absent: load > 300 ? 100 : 0 }));
-    expect(sizing).toMatchObject({ carries: { load: 300 }, limit: { why: '100 users had failed or were done' } });
+    expect(sizing).toMatchObject({ carries: { load: 300 }, limit: { why: '100 users had failed or finished' } });
   });
 
-  it('does not draw the law on beyond a hard limit', () => {
+  it('does not extrapolate the model beyond a hard limit', () => {
     const { fit, need } = searched(390, undefined, 700);
     expect(fit?.misfit).toBeLessThan(0.05);
     expect(need?.throughputPerS).toBeNull();
     expect(searched(5000, undefined, 1500).need?.throughputPerS?.value).toBeCloseTo(1500);
   });
 
-  it('ends when the target hangs for good', () => {
+  it('ends when the target hangs permanently', () => {
     const sizing = searched(5000, (_, atS) => (atS > 21 ? { latencyMs: null, throughputPerS: 0 } : {}));
     expect(sizing).toMatchObject({ ending: 'not-recovered', carries: { load: 100 }, limit: { why: 'no request succeeds' } });
   });
 
-  it('gives up on what fails at any load', () => {
+  it('gives up on a target that fails at any load', () => {
     const sizing = searched(5000, () => ({ latencyMs: 900 }));
     expect(sizing.steps.map(({ load }) => load)).toEqual([50, 25, 13, 7]);
     expect(exitOf(sizing)).toBe('thresholdFailed');
   });
 
-  it('has a page with the plot, on which names stay text', () => {
+  it('renders a page with the plot and escapes names', () => {
     const page = sizePage(searched(333, undefined, 900));
-    expect(page).toMatch(/Capacity of &(lt|#60);b.*That is 3 copies of what was tested.*<svg/s);
+    expect(page).toMatch(/Capacity of &(lt|#60);b.*That is 3 copies of the tested system.*<svg/s);
     expect(page).not.toContain('NaN');
   });
 });
 
-describe('weighing types', () => {
-  /** Of a hundred users, a caller costs thirty times what a reader does. */
+describe('measuring the cost per endpoint type', () => {
+  /** Simulates 100 users, where a SIP caller costs 30 times as much as an HTTP user. */
   function weighed(callers: number, noise: number, twist: Twist = () => ({})): Split {
     const rng = createRng(3);
     const loads = new Map<string, number>();
@@ -219,7 +219,7 @@ describe('weighing types', () => {
     return weighing.split;
   }
 
-  it('finds their shares, whatever idle nodes use and however users are rounded', () => {
+  it('finds the cost fractions regardless of idle CPU and rounding of user counts', () => {
     const [exact, noisy] = [weighed(5, 0), weighed(5, 0.02)].map((split) => ('shares' in split ? split.shares.get('sip') : undefined));
     expect(exact?.value).toBeCloseTo(150 / 245, 6);
     expect(noisy?.low).toBeLessThan(150 / 245);
@@ -228,18 +228,18 @@ describe('weighing types', () => {
 
   it.each<[string, Parameters<typeof weighed>]>([
     ['too few users', [1, 0]],
-    ['lost in the noise', [5, 1]],
-    ['lost in the noise', [5, 0, (_, atS) => ({ cpuCores: 1 + atS / 100 })]],
+    ['within the measurement noise', [5, 1]],
+    ['within the measurement noise', [5, 0, (_, atS) => ({ cpuCores: 1 + atS / 100 })]],
     ['with sip raised, worker stalled', [5, 0, (load) => ({ tainted: load === 100 ? ['worker stalled'] : [] })]],
-  ])('says when it cannot: %s', (why, given) => expect(weighed(...given)).toEqual({ why: expect.stringContaining(why) }));
+  ])('explains why it cannot: %s', (why, given) => expect(weighed(...given)).toEqual({ why: expect.stringContaining(why) }));
 });
 
-describe('the law', () => {
+describe('the USL fit', () => {
   const truth = (load: number): number => (90 * load) / (1 + 0.03 * (load - 1) + 0.0001 * load * (load - 1));
   const points = (noise: () => number) =>
     [4, 8, 16, 32, 64, 96, 128].map((load) => ({ load, throughputPerS: truth(load) * (1 + noise()) }));
 
-  it('is found again in its own points, if they are enough', () => {
+  it('recovers the parameters from enough exact points', () => {
     const { fit } = fitUsl(points(() => 0))!;
     expect(fit.lambda.value).toBeCloseTo(90);
     expect(fit.sigma.value).toBeCloseTo(0.03, 6);
@@ -247,11 +247,11 @@ describe('the law', () => {
     expect(fitUsl(points(() => 0).slice(3))).toBeNull();
   });
 
-  it('names no peak below a load of one', () => {
+  it('reports no peak below a load of one', () => {
     expect(fitUsl([4, 8, 16, 32, 64].map((load) => ({ load, throughputPerS: 1000 / load })))?.fit.peakLoad).toBeNull();
   });
 
-  it('predicts nothing of a target that stopped answering', () => {
+  it('makes no prediction for a target that stopped responding', () => {
     const rest = {
       outcome: 'held',
       why: '',
@@ -267,7 +267,7 @@ describe('the law', () => {
     expect(answersOf([...held, { ...rest, outcome: 'broke', load: 200, throughputPerS: 0 }], 200).need?.throughputPerS).toBeNull();
   });
 
-  it('has intervals that mostly hold the truth beyond the points', () => {
+  it('has confidence intervals that mostly contain the true extrapolated value', () => {
     const rng = createRng(7);
     const estimates = Array.from({ length: 10 }, () => fitUsl(points(() => 0.06 * (rng.float() - 0.5)))!.throughputAt(200));
     const good = estimates.filter(({ low, high }) => low < truth(200) && truth(200) < high && high < 1.5 * low);

@@ -1,4 +1,4 @@
-// Who is waited for is said when a vendor takes its time, once for all that wait for the same.
+// Tests the progress message for a slow provider, which is printed once for all identical pending calls.
 
 import { expect, it } from 'vitest';
 import type { Cloud, LaunchOrder } from '../../bootstrap/cloud.ts';
@@ -6,7 +6,7 @@ import { createSlowClouds } from '../../node/commands/parts/slow-clouds.ts';
 import { memoryCloud } from '../support/clouds/memory.ts';
 import { createHandClock } from '../support/hand-clock.ts';
 
-it('says nothing of quick answers, and of slow ones after five seconds and each minute', async () => {
+it('is silent for fast responses, and reports slow ones after five seconds and then every minute', async () => {
   const clock = createHandClock();
   const said: string[] = [];
   const telling = createSlowClouds({ clock, say: (text) => said.push(text) });
@@ -19,9 +19,9 @@ it('says nothing of quick answers, and of slow ones after five seconds and each 
   await clock.advance(4_900);
   expect(said).toEqual([]);
   await clock.advance(100);
-  expect(said).toEqual(['waiting for aws us-east-1 to check the order: 5 s so far']);
+  expect(said).toEqual(['waiting for aws us-east-1 to validate the request: 5 s so far']);
   await clock.advance(60_000);
-  expect(said.slice(1)).toEqual(['waiting for aws us-east-1 to check the order: 65 s so far']);
+  expect(said.slice(1)).toEqual(['waiting for aws us-east-1 to validate the request: 65 s so far']);
   answer.resolve([]);
   expect(await Promise.all(both)).toEqual([[], []]);
   await clock.advance(600_000);

@@ -1,4 +1,4 @@
-// The last minute beside a figure: spikes are not lost, silence is blank, and it takes the room it was given.
+// Tests the sparkline of the last minute: spikes are preserved, missing data is blank, and it fits its width.
 
 import { describe, expect, it } from 'vitest';
 import type { BoardView } from '../../node/report/summary-types.ts';
@@ -27,7 +27,7 @@ const view = (p95Ms: number | null): BoardView => ({
 });
 
 describe('a sparkline', () => {
-  it('keeps a spike of one second, and leaves silence blank', () => {
+  it('preserves a one-second spike and leaves missing data blank', () => {
     const values: (number | null)[] = Array.from({ length: SPARK_S }, (_, at) => (at === 33 ? 800 : at < 20 ? null : 100));
     const line = sparkline(values);
     expect(line.length).toBe(SPARK_COLUMNS);
@@ -35,12 +35,12 @@ describe('a sparkline', () => {
     expect([...line].filter((cell) => cell === '█').length).toBe(1);
   });
 
-  it('is nothing of nothing', () => {
+  it('is empty without data', () => {
     expect(sparkline([])).toBe('');
     expect(sparkline([null, null])).toBe('');
   });
 
-  it('stands on a board that is drawn again and again, where there is room, and never makes a line too long', () => {
+  it('appears on a live dashboard when there is room, and never overflows a line', () => {
     let history = extendHistory(NO_HISTORY, view(null));
     for (let second = 0; second < 90; second++) history = extendHistory(history, view(second));
     expect(history.groups.get('callers')?.length).toBe(SPARK_S);

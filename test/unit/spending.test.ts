@@ -1,4 +1,4 @@
-// What a node's machine costs by time and traffic, what the swarm's adds up to, and when a limit must end the run.
+// Tests cost tracking: an instance's cost by time and traffic, the swarm total, and when the cost limit must end the run.
 
 import { describe, expect, it } from 'vitest';
 import { sentBytesIn } from '../../node/adapters/network-bytes.ts';
@@ -20,20 +20,20 @@ function windowOf(number: number, startMs: number, series: Window['series']): Wi
   return { number, startMs, durationMs: 1000, series, errors: [], health, load: [] };
 }
 
-describe("a node's machine", () => {
-  it('costs its hourly rate from when it was rented, and never less than the minimum', () => {
+describe("a node's instance", () => {
+  it('costs its hourly rate since launch, and at least the billing minimum', () => {
     expect(lastOf(spendingSeries(price, 1000 + HOUR_MS, NOTHING))).toEqual([3.6, 3.6]);
     expect(lastOf(spendingSeries(price, 1000, NOTHING))[0]).toBeCloseTo((3.6 * BILLED_S_MIN) / 3600, 12);
   });
 
-  it('costs what it sent, and at the pace of the last window', () => {
+  it('adds the cost of sent traffic, with the hourly rate taken from the last window', () => {
     const [usd, perHour] = lastOf(spendingSeries(price, 1000 + HOUR_MS, { bytes: 2e9, bytesLately: 1e6, spanMs: 1000 }));
     expect(usd).toBeCloseTo(3.8, 12);
-    // 1 MB a second is 3.6 GB an hour.
+    // 1 MB per second is 3.6 GB per hour.
     expect(perHour).toBeCloseTo(3.6 + 0.36, 12);
   });
 
-  it('counts traffic from its own start on, also over a counter that begins anew', () => {
+  it('counts traffic since the meter started, even across a counter reset', () => {
     let bytes = 5e9;
     const meter = createSpendMeter({ price, wallNowMs: () => 1000 + HOUR_MS, sentBytes: () => bytes });
     bytes += 1e9;
@@ -42,7 +42,7 @@ describe("a node's machine", () => {
     expect(lastOf([...meter(1000)])[0]).toBeCloseTo(3.7, 12);
   });
 
-  it('is read from the kernel without loopback', () => {
+  it('reads sent bytes from the kernel, excluding loopback', () => {
     const text = `Inter-|   Receive                                                |  Transmit
  face |bytes    packets errs drop fifo frame compressed multicast|bytes    packets errs drop fifo colls carrier compressed
     lo: 999 1 0 0 0 0 0 0 999 1 0 0 0 0 0 0
@@ -53,40 +53,40 @@ describe("a node's machine", () => {
   });
 });
 
-describe('what a swarm has spent', () => {
+describe('the swarm total', () => {
   const aggregate = createAggregate({ isWinner: () => true });
   absorb(aggregate, 'a', windowOf(1, 0, spendingSeries({ ...price, paidSinceWallMs: 0 }, HOUR_MS, NOTHING)));
   absorb(aggregate, 'b', windowOf(1, 20_000, spendingSeries({ ...price, paidSinceWallMs: 0 }, 2 * HOUR_MS, NOTHING)));
   absorb(aggregate, 'free', windowOf(1, 20_000, []));
 
-  it('keeps what a node that left has cost, and not its pace', () => {
+  it('includes the cost of a departed node, but not its hourly rate', () => {
     const spending = spendingOf(aggregate, 20);
     expect(spending).toMatchObject({ limitUsd: 20, machines: 2 });
     expect(spending?.usd).toBeCloseTo(10.8, 12);
     expect(spending?.usdPerHour).toBeCloseTo(3.6, 12);
-    // A threshold sees the same.
+    // Thresholds see the same values.
     expect(select(aggregate, 'cost_usd', {})).toMatchObject({ value: spending?.usd });
     expect(select(aggregate, 'cost_usd_per_hour', {})).toMatchObject({ value: spending?.usdPerHour });
   });
 
-  it('is of no interest without a price and a limit', () => {
+  it('is null without a price or a limit', () => {
     expect(spendingOf(createAggregate({ isWinner: () => true }), null)).toBeNull();
     expect(spendingOf(createAggregate({ isWinner: () => true }), 5)).toEqual({ usd: 0, usdPerHour: 0, limitUsd: 5, machines: 0 });
   });
 
   it.each([
-    ['without a limit never', { usd: 1e9, usdPerHour: 1, limitUsd: null, machines: 1 }, false],
-    ['while winding down fits', { usd: 9.89, usdPerHour: 3.6, limitUsd: 10, machines: 1 }, false],
-    ['when winding down would just reach it', { usd: 9.9, usdPerHour: 3.6, limitUsd: 10, machines: 1 }, true],
-    ['when it is passed', { usd: 10.1, usdPerHour: 0, limitUsd: 10, machines: 1 }, true],
+    ['never without a limit', { usd: 1e9, usdPerHour: 1, limitUsd: null, machines: 1 }, false],
+    ['not while the shutdown fits within the limit', { usd: 9.89, usdPerHour: 3.6, limitUsd: 10, machines: 1 }, false],
+    ['when the shutdown would just reach the limit', { usd: 9.9, usdPerHour: 3.6, limitUsd: 10, machines: 1 }, true],
+    ['when the limit is exceeded', { usd: 10.1, usdPerHour: 0, limitUsd: 10, machines: 1 }, true],
   ] as const)('ends the run %s', (_when, spending, mustEnd) => {
     expect(mustEndFor(spending, 100_000)).toBe(mustEnd);
   });
 });
 
-it('what it will have come to is what is spent and the present pace until the machines are off', () => {
+it('projects the final cost from the amount spent and the current rate', () => {
   const spending = { usd: 2, usdPerHour: 3, limitUsd: null, machines: 4 };
   expect(withEnd(spending, HOUR_MS / 2)).toEqual({ ...spending, usdAtEnd: 3.5 });
-  expect(spendingText(withEnd(spending, HOUR_MS / 2))).toBe('spent 2.00 USD, 3.00 USD an hour, 3.50 USD at the end');
-  expect(spendingText({ ...spending, limitUsd: 9 }), 'of a run that is over').toBe('spent 2.00 USD of 9.00 USD, 3.00 USD an hour');
+  expect(spendingText(withEnd(spending, HOUR_MS / 2))).toBe('spent 2.00 USD, 3.00 USD per hour, 3.50 USD at the end');
+  expect(spendingText({ ...spending, limitUsd: 9 }), 'a finished run').toBe('spent 2.00 USD of 9.00 USD, 3.00 USD per hour');
 });

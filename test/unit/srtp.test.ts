@@ -1,5 +1,5 @@
-// SRTP against the vectors of RFC 3711 (appendix B) and those of libsrtp's self-test, against node:crypto, and against
-// a hostile network: order, loss, wrap-around, replays, forgeries.
+// Tests SRTP against the vectors of RFC 3711 (appendix B) and libsrtp's self-test, against node:crypto, and under
+// reordering, loss, wraparound, replay and forgery.
 
 import { createCipheriv, createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
@@ -27,7 +27,7 @@ describe('vectors', () => {
     expect(toHex(keys.auth)).toBe('cebe321f6ff7716b6fd4ab49af256a156d38baa4');
   });
 
-  it('makes the keystream of RFC 3711, B.2', () => {
+  it('generates the keystream of RFC 3711, B.2', () => {
     const keystream = createKeystream({ cipher: hex('2b7e151628aed2a6abf7158809cf4f3c'), salt: hex('f0f1f2f3f4f5f6f7f8f9fafbfcfd') });
     const bytes = new Uint8Array(48);
     keystream(bytes, 0, bytes.length, 0, 0);
@@ -36,7 +36,7 @@ describe('vectors', () => {
 });
 
 describe.each(ciphers.filter(({ key }) => key.suite === 'AEAD_AES_128_GCM'))('$name', ({ key, maker }) => {
-  it('protects and opens the RTCP packets of RFC 7714, 17', () => {
+  it('protects and unprotects the RTCP packets of RFC 7714, 17', () => {
     const keys = { cipher: hex('000102030405060708090a0b0c0d0e0f'), salt: Buffer.from('Quid pro quo'), auth: hex('') };
     const given: CipherMaker = (suite, _, isRtcp) => maker(suite, keys, isRtcp);
     const plain = `81c8000d4d6172734e5450314e545032525450200000042a0000e9304c756e61${'deadbeef'.repeat(5)}`;
@@ -51,7 +51,7 @@ describe.each(ciphers.filter(({ key }) => key.suite === 'AEAD_AES_128_GCM'))('$n
 });
 
 describe.each(ciphers.filter(({ key }) => key.suite === 'AES_CM_128_HMAC_SHA1_80'))('$name', ({ key, maker }) => {
-  it('opens RTCP that is not encrypted', () => {
+  it('accepts unencrypted RTCP', () => {
     const plain = hex('80c90001 cafebabe 81ca0002 cafebabe 01026162');
     const receiver = createSrtpReceiver(key, maker);
     const open = Buffer.concat([plain, hex('00000007'), new Uint8Array(10)]);
@@ -59,20 +59,20 @@ describe.each(ciphers.filter(({ key }) => key.suite === 'AES_CM_128_HMAC_SHA1_80
     expect(toHex(receiver.unprotectRtcp(open) ?? new Uint8Array())).toBe(toHex(plain));
   });
 
-  it('counts rollovers as the other cipher does', () => {
+  it('counts rollovers like the portable cipher', () => {
     const [sender, receiver] = [createSrtpSender(key, maker), createSrtpReceiver(key, portableCipher)];
     for (let index = 0; index < 300_000; index += 30_000)
       expect(receiver.unprotect(sender.protect(rtp(index, hex('0102'))))).toEqual(Buffer.from(rtp(index, hex('0102'))));
   });
 
-  it("protects and opens libsrtp's RTP packet", () => {
+  it("protects and unprotects libsrtp's RTP packet", () => {
     const plain = hex('800f1234decafbadcafebabe abababababababababababababababab');
     const protectedHex = '800f1234decafbadcafebabe4e55dc4ce79978d88ca4d215949d2402b78d6acc99ea179b8dbb';
     expect(toHex(createSrtpSender(key, maker).protect(plain))).toBe(protectedHex);
     expect(createSrtpReceiver(key, maker).unprotect(hex(protectedHex))).toEqual(Buffer.from(plain));
   });
 
-  it("opens libsrtp's RTCP packet, whose index is 1, and protects it as the second of a sender", () => {
+  it("unprotects libsrtp's RTCP packet with index 1, and reproduces it as a sender's second packet", () => {
     const plain = hex('81c8000bcafebabe abababababababababababababababab');
     const protectedHex = '81c8000bcafebabe7128035be487b9bdbef89041f977a5a880000001993e08cd54d6c1230798';
     expect(createSrtpReceiver(key, maker).unprotectRtcp(hex(protectedHex))).toEqual(Buffer.from(plain));
@@ -82,8 +82,8 @@ describe.each(ciphers.filter(({ key }) => key.suite === 'AES_CM_128_HMAC_SHA1_80
   });
 });
 
-describe('parts', () => {
-  it('signs as node:crypto does, for every length around the block boundaries', () => {
+describe('primitives', () => {
+  it('matches the HMAC of node:crypto for every length around the block boundaries', () => {
     const rng = createRng(7);
     const secret = Uint8Array.from({ length: 20 }, () => rng.below(256));
     const authenticator = createAuthenticator(secret);
@@ -99,7 +99,7 @@ describe('parts', () => {
     }
   });
 
-  it('makes the keystream that AES-CTR makes, in any order of packets', () => {
+  it('matches the AES-CTR keystream in any packet order', () => {
     const rng = createRng(8);
     const { rtp: keys } = deriveKeys(keyAndSalt);
     const keystream = createKeystream(keys);
@@ -117,7 +117,7 @@ describe('parts', () => {
 });
 
 describe.each(ciphers)('a stream with $name', ({ key, maker }) => {
-  it('is the same after protection and opening, over the wrap of the sequence number, with loss and disorder', () => {
+  it('round-trips across sequence number wraparound, with loss and reordering', () => {
     const rng = createRng(9);
     const sender = createSrtpSender(key, maker);
     const receiver = createSrtpReceiver(key, maker);
@@ -136,7 +136,7 @@ describe.each(ciphers)('a stream with $name', ({ key, maker }) => {
     expect(opened).toBeGreaterThan(1700);
   });
 
-  it('leaves header, CSRCs and extension readable', () => {
+  it('leaves the header, CSRCs and extension unencrypted', () => {
     const plain = hex('b100 0001 00000000 cafebabe 01020304 bede0001 51ab0000 ffffffff');
     const sealed = createSrtpSender(key, maker).protect(plain);
     expect(toHex(sealed.subarray(0, 24))).toBe(toHex(plain.subarray(0, 24)));
@@ -144,7 +144,7 @@ describe.each(ciphers)('a stream with $name', ({ key, maker }) => {
     expect(toHex(createSrtpReceiver(key, maker).unprotect(sealed) ?? new Uint8Array())).toBe(toHex(plain));
   });
 
-  it('refuses replays within the window and behind it, and says which', () => {
+  it('rejects replays inside and behind the window as replays', () => {
     const sender = createSrtpSender(key, maker);
     const receiver = createSrtpReceiver(key, maker);
     const sealed = Array.from({ length: 100 }, (_, sequence) => sender.protect(rtp(sequence, hex('00'))));
@@ -152,7 +152,7 @@ describe.each(ciphers)('a stream with $name', ({ key, maker }) => {
     for (const packet of sealed) expect(receiver.unprotectInPlace(packet, 0, packet.length)).toBe(SRTP_REPLAYED);
   });
 
-  it('refuses every packet with one bit changed', () => {
+  it('rejects every packet with one flipped bit', () => {
     const sealed = createSrtpSender(key, maker).protect(rtp(1, hex('0011223344')));
     const receiver = createSrtpReceiver(key, maker);
     for (let bit = 0; bit < sealed.length * 8; bit++) {
@@ -163,7 +163,7 @@ describe.each(ciphers)('a stream with $name', ({ key, maker }) => {
     expect(receiver.unprotect(sealed)).not.toBeNull();
   });
 
-  it('takes each packet once, however late within the window it is sent again', () => {
+  it('accepts each packet once, however late it is retransmitted within the window', () => {
     const rng = createRng(4);
     const [sender, receiver] = [createSrtpSender(key, maker), createSrtpReceiver(key, maker)];
     const seen = new Set<number>();
@@ -179,14 +179,14 @@ describe.each(ciphers)('a stream with $name', ({ key, maker }) => {
     expect(wrong).toEqual([]);
   });
 
-  it('tells SSRCs apart, and of too many forgets the one that has been silent longest', () => {
+  it('tracks SSRCs separately and evicts the least recently used', () => {
     const [sender, receiver] = [createSrtpSender(key, maker), createSrtpReceiver(key, maker)];
     const passes = (ssrc: number, sequence = 5) => receiver.unprotect(sender.protect(rtp(sequence, hex('00'), ssrc))) !== null;
     expect(Array.from({ length: SSRC_COUNT_MAX }, (_, ssrc) => passes(ssrc))).not.toContain(false);
     expect([passes(0, 6), passes(SSRC_COUNT_MAX), passes(0), passes(2), passes(1)]).toEqual([true, true, false, false, true]);
   });
 
-  it.each(['sender', 'receiver'])('goes on behind its rollover after a pause in which the %s met many other SSRCs', (who) => {
+  it.each(['sender', 'receiver'])('keeps its rollover counter after a pause in which the %s saw many other SSRCs', (who) => {
     const [sender, receiver] = [createSrtpSender(key, maker), createSrtpReceiver(key, maker)];
     const passes = (index: number) => receiver.unprotect(sender.protect(rtp(index, hex('00')))) !== null;
     expect([65_535, 65_536].map(passes)).toEqual([true, true]);
@@ -198,11 +198,11 @@ describe.each(ciphers)('a stream with $name', ({ key, maker }) => {
     expect([65_537, 65_538].map(passes)).toEqual([true, true]);
   });
 
-  it.each([0, 1, 11, 12, 21])('calls %i bytes malformed', (length) => {
+  it.each([0, 1, 11, 12, 21])('rejects %i bytes as malformed', (length) => {
     expect(createSrtpReceiver(key, maker).unprotectInPlace(new Uint8Array(length).fill(0x80), 0, length)).toBe(SRTP_MALFORMED);
   });
 
-  it('carries RTCP once each, and no forgery', () => {
+  it('accepts each RTCP packet once and rejects forgeries', () => {
     const sender = createSrtpSender(key, maker);
     const receiver = createSrtpReceiver(key, maker);
     const plain = hex('80c90001 cafebabe 81ca0002 cafebabe 01026162');

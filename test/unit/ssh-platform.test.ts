@@ -1,4 +1,4 @@
-// Tests that ssh hosts of another system or architecture get no load. The hosts are a mock that responds like `uname`.
+// Tests that ssh hosts with a different OS or architecture get no load. The hosts are mocks that respond like `uname`.
 
 import { machine } from 'node:os';
 import { describe, expect, it } from 'vitest';
@@ -30,7 +30,7 @@ const order = (count: number): LaunchOrder => ({
 });
 
 describe('ssh hosts that cannot run the program', () => {
-  it('are refused by name when too few others remain', async () => {
+  it('are rejected by name when too few others remain', async () => {
     expect(await cloud.validate(order(2))).toMatchObject([
       { code: 'QUILT_SSH_PLATFORM', message: expect.stringContaining('mac is Darwin') },
       { code: 'QUILT_SSH_PLATFORM', message: expect.stringContaining('mainframe is Linux s390x') },

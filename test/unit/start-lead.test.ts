@@ -1,4 +1,5 @@
-// How soon a swarm starts and ends: on events, with the full lead before T0 only where the nodes need it.
+// Tests how quickly a swarm starts and ends. Both are event-driven, and the full lead time before T0 applies only when
+// nodes need it.
 
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
@@ -10,7 +11,7 @@ function submitted(plan = STORY_PLAN): Story {
   return story;
 }
 
-/** Plays the story until the condition holds, and returns that time. */
+/** Advances the simulation until the condition holds, and returns that time. */
 function playUntil(story: Story, condition: () => boolean): number {
   let ms = story.nodes.get('seed')?.nowMs ?? 0;
   while (!condition() && ms < 60_000) story.until(++ms);
@@ -25,20 +26,20 @@ function leadMsOf(story: Story): number {
 }
 
 describe('the start of a run', () => {
-  it('comes within half a second when all nodes respond within milliseconds', () => {
+  it('happens within half a second when all nodes respond within milliseconds', () => {
     const story = submitted();
     leadMsOf(story);
     expect(seedOf(story).chain.t0SwarmMs).toBeLessThan(500);
   });
 
-  it('has the full lead when a node does not echo the heartbeat', () => {
+  it('uses the full lead time when a node does not echo the heartbeat', () => {
     const story = submitted();
     playUntil(story, () => seedOf(story).leader?.probe?.round === 1);
     story.cut('n1', 'seed', true);
     expect(leadMsOf(story)).toBe(DEFAULT_TIMING.startLeadMs);
   });
 
-  it('leaves the workers more time for a large plan', () => {
+  it('gives the workers more time for a large plan', () => {
     const shards = STORY_PLAN.shards.map((shard) => (shard.kind === 'endpoints' ? { ...shard, count: 20_000 } : shard));
     expect(leadMsOf(submitted({ ...STORY_PLAN, shards })) - leadMsOf(submitted())).toBeGreaterThan(400);
   });

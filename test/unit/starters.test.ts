@@ -1,4 +1,5 @@
-// Starters for somebody's own address: they validate and plan as they are, and so does what their comments propose.
+// Tests the starter scenarios for a user's target address. They must validate and plan both as generated and with their
+// commented-out suggestions enabled.
 
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../node/plan/plan.ts';
@@ -25,11 +26,11 @@ describe.each([
   ['h323:8000@10.0.0.5', 'h323'],
 ])('for %s', (address, type) => {
   const text = addressStarter(address);
-  it('is true as it stands', () => {
+  it('is valid as generated', () => {
     expect(scenarioOf(text).groups.map((group) => group.type)).toEqual([type]);
   });
-  it('and with what it proposes', () => {
-    // Comments that are sentences end in a full stop or a colon.
+  it('is valid with its suggestions enabled', () => {
+    // Prose comments end in a period or a colon and stay commented out.
     const all = text.replace(/^( {6} *)# (.*[^.:])$/gm, '$1$2');
     expect(all).not.toBe(text);
     scenarioOf(all);

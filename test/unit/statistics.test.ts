@@ -1,4 +1,4 @@
-// A voter's statistics: the collector with the state of a simulated run, and the thread that hosts it.
+// Tests a voter's statistics: the collector, with the state of a simulated run, and the thread that hosts it.
 
 import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -79,7 +79,7 @@ function storedCount(runFolder: RunFolder): number {
 }
 
 describe('the collector', () => {
-  it('folds on every voter, and asks to abort only while its node acts as coordinator', async () => {
+  it('aggregates on every voter, but requests an abort only on the acting coordinator', async () => {
     const thresholds = [thresholdOf('p(95)<5')];
     const [actingTerm, onAbortWanted, note] = [vi.fn((): number | null => null), vi.fn(), vi.fn()];
     const strict = { ...run, scenario: { ...run.scenario, thresholds } } as LoadedRun;
@@ -94,7 +94,7 @@ describe('the collector', () => {
     expect(onAbortWanted.mock.calls).toMatchObject([[{ reason: 'aborted-by-threshold' }]]);
   });
 
-  it('keeps windows back until the scenario is loaded, so that they count for their place', () => {
+  it('holds windows until the scenario is loaded, so that they count toward their location', () => {
     const loaded = vi.fn((): LoadedRun | null => null);
     const { collector, runFolder } = createCollector({ run: loaded });
     collector.add(alone(raw));
@@ -104,7 +104,7 @@ describe('the collector', () => {
     expect([collector.isReady(), storedCount(runFolder)]).toEqual([true, raw.length]);
   });
 
-  it('refuses a group with a window that it has, and a single window that claims to be merged', () => {
+  it('rejects a group with a duplicate window, and a single window that claims to be merged', () => {
     const { collector, runFolder } = createCollector();
     const [first = [], second = []] = mergeWindows(raw, MERGE_ALL).filter(({ length }) => length > 2);
     collector.add([raw.filter(({ node, frame }) => node === first[1]?.node && frame.number === first[1].frame.number)]);
@@ -112,7 +112,7 @@ describe('the collector', () => {
     expect(storedCount(runFolder)).toBe(1);
   });
 
-  it('begins windows.bin again after a restart', () => {
+  it('rewrites windows.bin after a restart', () => {
     const { collector, runFolder } = createCollector();
     collector.add(alone(raw));
     expect(storedCount(runFolder)).toBe(raw.length);
@@ -123,8 +123,8 @@ describe('the collector', () => {
   it.each([
     ['raw windows', alone(raw), 1000, false],
     ['merged windows', mergeWindows(raw, MERGE_ALL), 1000, true],
-    ['too many windows to fold again', alone(raw), 10, true],
-  ])('with %s of a claim that loses afterward', async (_what, groups, refoldWindowsMax, isTainted) => {
+    ['too many windows to aggregate again', alone(raw), 10, true],
+  ])('handles %s of a claim that later loses', async (_what, groups, refoldWindowsMax, isTainted) => {
     const { collector, state, runFolder } = createCollector({ refoldWindowsMax });
     collector.add(groups);
     state.facts.claims.set('0.1', new Set(['another']));
@@ -136,7 +136,7 @@ describe('the collector', () => {
   });
 });
 
-it('merges only the windows of load nodes in the roster, under claims that nobody else made', () => {
+it('merges only the windows of load nodes in the roster, under uncontested claims', () => {
   const { state } = createCollector();
   const [[claimId, holder] = ['', '']] = state.fold?.holders ?? [];
   const { placeOf, isSettled } = mergeRulesOf(state);
@@ -192,7 +192,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     return created;
   }
 
-  /** The rows of a CSV file without their wall-clock times. The windows that are not `counted` are fetched at the end. */
+  /** Returns the rows of a CSV output without their timestamps. Windows after the first `counted` are fetched at the end. */
   async function csvRows(statisticsPath: string | undefined, counted: number): Promise<string[]> {
     const runFolder = createFolder();
     const path = join(runFolder.path, 'out.csv');
@@ -212,13 +212,13 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
       .split('\n');
   }
 
-  it('writes the same rows to the files of --out as the main thread does, and completes them from fetched windows', async () => {
+  it('writes the same --out rows as the main thread, and completes them from fetched windows', async () => {
     const rows = await csvRows(undefined, raw.length);
     expect(rows.filter((row) => row.startsWith('http_req_duration,'))).toHaveLength(raw.length);
     for (const counted of [raw.length, 3, 0]) expect(await csvRows(entryPaths().statistics, counted)).toEqual(rows);
   });
 
-  it('judges the steady state', async () => {
+  it('evaluates the steady state', async () => {
     const { statistics } = startStatistics(entryPaths().statistics);
     const timetable = { faults: [], steady: [thresholdOf('p(95)<5')], steadyOverMs: 600_000, scoutsExpected: 0 };
     statistics.setRun({ ...run, scenario: { ...run.scenario, timetable } });
@@ -273,8 +273,8 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     expect(summary.integrity.gaps.filter(({ node }) => simulated.state.facts.done.has(node))).toEqual([]);
   });
 
-  it('names in the report a node that has used up its budget', async () => {
-    // This time limit leaves a budget of nothing.
+  it('reports a node that has used up its budget', async () => {
+    // This time limit yields a budget of zero.
     const chain = { ...simulated.state.chain, manifest: { ...manifest, wallMsMax: -3_600_000 } };
     const { statistics, judged } = startStatistics(undefined, createFolder(), chain);
     const [self, { node, frame }] = [simulated.state.config.self, raw[0]!];
@@ -291,7 +291,7 @@ describe('the statistics thread', { timeout: 60_000 }, () => {
     expect(verdict.reasons.map(({ code }) => code)).toContain('windows-missing');
   });
 
-  it.each(['throw new Error("broken")', 'process.exit(0)'])('is an internal fault when it ends by %s', async (program) => {
+  it.each(['throw new Error("broken")', 'process.exit(0)'])('reports an internal fault when it ends with %s', async (program) => {
     const runFolder = createFolder();
     const path = join(runFolder.path, 'broken.mjs');
     writeFileSync(path, program);

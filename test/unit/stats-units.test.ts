@@ -13,7 +13,7 @@ import {
   plural,
 } from '../../node/report/units.ts';
 
-describe('numbers for people', () => {
+describe('human-readable numbers', () => {
   it.each([
     [formatCount, 1_234_567, '1,234,567'],
     [formatCount, -1234, '-1,234'],
@@ -53,7 +53,7 @@ describe('numbers for people', () => {
   });
 });
 
-describe('what was measured against a limit', () => {
+describe('a measured value next to its limit', () => {
   it.each([
     [300.031, 300, 'ms', '300.03 ms'],
     [300.031, 250, 'ms', '300 ms'],
@@ -69,7 +69,7 @@ describe('what was measured against a limit', () => {
   });
 });
 
-it('counts things as people do', () => {
+it('pluralizes counts', () => {
   expect([0, 1, 2, 1200].map((count) => plural(count, 'more group'))).toEqual([
     '0 more groups',
     '1 more group',
@@ -78,7 +78,7 @@ it('counts things as people do', () => {
   ]);
 });
 
-it('tells orders that were given after one another without the digits of their product', () => {
+it('formats consecutive scale commands without floating-point noise', () => {
   expect([0.8 * 0.8, 1.1, 0.7 * 1.1 * (1 / 0.77), 0].map((factor) => orderText({ group: 'v', factor }))).toEqual([
     'v is scaled x0.64',
     'v is scaled x1.1',

@@ -8,7 +8,7 @@ import { mergeWorkerDeltas } from '../../node/report/worker-deltas.ts';
 const find = (series: readonly Series[], metric: string): Series['data'] | undefined => series.find((one) => one.metric === metric)?.data;
 
 describe('a snapshot', () => {
-  it('holds what was recorded since the last one, and gauges keep their level', () => {
+  it('contains the samples since the previous one, and gauges keep their value', () => {
     const statistics = createStatistics();
     const trend = statistics.trend('rtt');
     const counter = statistics.counter('messages');
@@ -32,7 +32,7 @@ describe('a snapshot', () => {
     expect(find(statistics.snapshot().series, 'rtt')).toMatchObject({ count: 1, min: 7, max: 7 });
   });
 
-  it('gives one series for the same tags in any order, and others for others', () => {
+  it('identifies a series by its tags regardless of order', () => {
     const statistics = createStatistics();
     statistics.tagged({ group: 'viewers' }).counter('hits', { status: '200', url: '/' }).add(1);
     statistics.counter('hits', { url: '/', group: 'viewers', status: '200' }).add(1);
@@ -44,7 +44,7 @@ describe('a snapshot', () => {
     ]);
   });
 
-  it('ignores what is not a number, and tells trend values out of range', () => {
+  it('ignores non-finite values and counts out-of-range trend values', () => {
     const statistics = createStatistics();
     statistics.counter('bytes').add(Number.NaN);
     statistics.gauge('open').set(Number.POSITIVE_INFINITY);
@@ -59,7 +59,7 @@ describe('a snapshot', () => {
   });
 });
 
-it('records what is no time as finely as it comes', () => {
+it('records values other than durations at full precision', () => {
   const statistics = createStatistics();
   statistics.declare([{ name: 'loss', kind: 'trend', unit: 'percent', help: '' }]);
   for (const metric of ['loss', 'rtt']) statistics.trend(metric).record(1 / 2500);
@@ -67,8 +67,8 @@ it('records what is no time as finely as it comes', () => {
   expect([find(series, 'loss'), find(series, 'rtt')]).toMatchObject([{ max: expect.closeTo(0.0004, 8) }, { max: 0 }]);
 });
 
-describe('bounds', () => {
-  it('send series beyond the bound to {overflow:true} of their group, count each sample, and never grow', () => {
+describe('limits', () => {
+  it('route excess series to {overflow:true} of their group and count each sample', () => {
     const statistics = createStatistics({ seriesMax: 3, overflowSeriesMax: 2 });
     const recorder = statistics.tagged({ group: 'viewers' });
     for (let index = 0; index < 10; index++) recorder.counter('hits', { url: `/${index}` }).add(1);
@@ -83,7 +83,7 @@ describe('bounds', () => {
     expect(find(series, 'stats_series_overflow')).toEqual({ kind: 'counter', sum: 17 });
   });
 
-  it('keep known series exact after the bound was met', () => {
+  it('keep existing series exact after the limit is reached', () => {
     const statistics = createStatistics({ seriesMax: 1 });
     const known = statistics.counter('hits', { url: '/' });
     statistics.counter('hits', { url: '/other' }).add(1);
@@ -93,7 +93,7 @@ describe('bounds', () => {
     expect(series.find(({ tags }) => tags.url === '/')?.data).toEqual({ kind: 'counter', sum: 5 });
   });
 
-  it('fold causes beyond the bound into "other", by group and side, and cut examples', () => {
+  it('aggregate excess causes into "other" by group and side, and truncate examples', () => {
     const statistics = createStatistics({ causesMax: 2, exampleLengthMax: 10 });
     for (const cause of ['timeout', 'reset', 'timeout', 'dns', 'garbage'])
       statistics.error('target', 'viewers', cause, `x${cause}`.repeat(5));
@@ -112,7 +112,7 @@ describe('bounds', () => {
 });
 
 describe('deltas of several workers', () => {
-  it('add up to one: levels and counts are summed, percentiles are of all samples', () => {
+  it('merge: gauges and counts are summed, and percentiles cover all samples', () => {
     const deltas = [[1, 2, 3], [100]].map((values, worker) => {
       const statistics = createStatistics();
       for (const value of values) statistics.trend('rtt', { group: 'viewers' }).record(value);
@@ -136,7 +136,7 @@ describe('deltas of several workers', () => {
 });
 
 describe('series names', () => {
-  it('do not depend on tag order and do not run together', () => {
+  it('are independent of tag order and unambiguous', () => {
     expect(seriesKey('m', { a: '1', b: '2' })).toBe(seriesKey('m', { b: '2', a: '1' }));
     expect(seriesKey('m', { a: '1b', c: '' })).not.toBe(seriesKey('m', { a: '1', bc: '' }));
     expect(seriesLabel('m', { b: '2', a: '1' })).toBe('m{a:1,b:2}');

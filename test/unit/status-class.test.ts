@@ -1,4 +1,4 @@
-// A threshold on `status:5xx` is one on every answer from 500 to 599, and on no other.
+// Tests that a `status:5xx` selector matches exactly the status codes 500 to 599.
 
 import { expect, it } from 'vitest';
 import { matchesTags } from '../../node/report/series.ts';
@@ -14,6 +14,6 @@ it.each([
   expect(matchesTags({ name: 'list', status }, { status: wanted })).toBe(isMatch);
 });
 
-it('other tags are taken as they are written', () => {
+it('other tags match literally', () => {
   expect(matchesTags({ tier: '503' }, { tier: '5xx' })).toBe(false);
 });

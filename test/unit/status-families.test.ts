@@ -1,5 +1,5 @@
-// What a node tells Prometheus of itself and, as coordinator, of the run: text that a reader of the specification takes
-// whatever names hold, and nothing invented where nothing is known.
+// Tests a node's Prometheus metrics about itself and, on the coordinator, about the run. The text must be valid for any
+// label value and must omit unknown values.
 
 import { describe, expect, it } from 'vitest';
 import type { MetricSnapshot } from '../../node/report/metric-snapshot.ts';
@@ -63,8 +63,8 @@ function page(view: StatusView, isOpen = false): string {
   return prometheusText(snapshot, isOpen);
 }
 
-describe('what a node tells of itself and of the run', () => {
-  it('is text that a reader takes, whatever names hold', () => {
+describe('node and run metrics', () => {
+  it('are valid exposition text for any label value', () => {
     expect(readExposition(page(status)).complaints).toEqual([]);
     expect(readExposition(page(status, true), true).complaints).toEqual([]);
     expect(page(status)).toContain('quilt_run_endpoints_planned{node="one",run="r1",group="a\\"b\\\\c\\nd{}"} 6\n');
@@ -72,14 +72,14 @@ describe('what a node tells of itself and of the run', () => {
     expect(page(status)).toContain('quilt_run_nodes{node="one",run="r1",state="lost"} 1\n');
   });
 
-  it('leaves out what is not known', () => {
+  it('omit unknown values', () => {
     const text = page(status);
     expect(text).toMatch(/^quilt_run_threshold_met\{.*expression="p\(95\)<500".*\} 1$/m);
     expect(text).not.toMatch(/^quilt_run_threshold_(met|observed)\{.*sip_mos/m);
     expect(text).not.toContain('quilt_run_cost_usd');
   });
 
-  it('tells of the run only where it is coordinated', () => {
+  it('include run metrics only on the coordinator', () => {
     const text = page({ ...status, isCoordinator: false });
     expect(text).not.toContain('quilt_run_');
     expect(text).toMatch(/^quilt_node_phase\{.*phase="running"\} 1$/m);

@@ -1,5 +1,5 @@
-// An owner's lease, from the owner's side (P3): when load may start, how long it may run, and what happens to a node
-// that slept.
+// Tests the load lease from the owner's side (P3): when load may start, how long it may run, and what happens after a
+// node was paused.
 
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
@@ -12,7 +12,7 @@ import { planOf, shardOf } from '../support/story.ts';
 const { ownerLeaseMs } = DEFAULT_TIMING;
 const PLAN = planOf(Array.from({ length: 10 }, (_, id) => shardOf(id, { needsMeetings: false })));
 
-/** b owns shards, a coordinates, the run is on since `t0`; b has no lease yet. */
+/** Sets up b as a shard owner without a lease. a is the coordinator, and the run starts at `t0SwarmMs`. */
 function ownerB(t0SwarmMs = 1000): { scribe: Scribe; one: OneNode; last: Entry } {
   const scribe = createScribe();
   const one = createOne('b');
@@ -54,12 +54,12 @@ function running(): ReturnType<typeof ownerB> {
 
 describe('load starts', () => {
   it.each<[string, Parameters<typeof ack>[2], boolean]>([
-    ['a lease of a coordinator whose predecessors leases are over', {}, true],
+    ['a lease granted after all earlier leases have expired', {}, true],
     ['no lease', { granted: false }, false],
-    ['a lease while leases of earlier terms may run', { settled: false }, false],
-    ['a lease by another decision than the last it knows', { decision: { author: 'a', seq: 99 } }, false],
-    ['an answer of another term', { term: 2 }, false],
-    ['an answer to a statusReport of the future', { reportSentMs: 5000 }, false],
+    ['a lease while leases of earlier terms may still be valid', { settled: false }, false],
+    ['a lease based on a decision other than its latest', { decision: { author: 'a', seq: 99 } }, false],
+    ['an ack from another term', { term: 2 }, false],
+    ['an ack for a status report from the future', { reportSentMs: 5000 }, false],
   ])('with %s: %s', (_, over, does) => {
     const { scribe, one, last } = ownerB();
     one.learn(scribe.entries);
@@ -67,19 +67,19 @@ describe('load starts', () => {
     expect(loads(one.hear('a', ack(last, 1000, over))) > 0).toBe(does);
   });
 
-  it('not by the word of anybody but the coordinator', () => {
+  it('only on an ack from the coordinator', () => {
     const { scribe, one, last } = ownerB();
     one.learn(scribe.entries);
     one.at(1000);
     expect(loads(one.hear('c', ack(last, 1000)))).toBe(0);
   });
 
-  it('at T0 in own time, whole; a late start comes back by the ramp', () => {
+  it('in full at T0 on the local clock, or ramps up after a late start', () => {
     const { scribe, one, last } = ownerB(8000);
     one.learn(scribe.entries);
     one.at(1000);
     expect(loads(one.hear('a', ack(last, 900, { swarmMs: 3000 })))).toBe(0);
-    // Handed over half a second before T0, by the clock as it is known then: the shorter round trip counts.
+    // Load is handed to the workers half a second before T0, using the clock sample with the shortest round trip.
     one.at(5390);
     expect(loads(one.hear('a', ack(last, 5390, { swarmMs: 7390 })))).toBe(0);
     const onTime = one.tick(5500).start.find(({ what }) => what === 'load');
@@ -93,7 +93,7 @@ describe('load starts', () => {
 });
 
 describe('a lease', () => {
-  it('runs from when the answered status report was sent, however late the answer comes', () => {
+  it('starts when the acknowledged status report was sent, however late the ack arrives', () => {
     const { one, last } = running();
     one.at(4000);
     one.hear('a', ack(last, 2000));
@@ -103,18 +103,18 @@ describe('a lease', () => {
     expect(effects.report).toContainEqual(expect.objectContaining({ event: 'lapsed' }));
   });
 
-  it('that lapsed while the node slept ends the load before anything is believed, even a fresh answer', () => {
+  it('that expired during a pause stops the load before any message is processed, even a fresh ack', () => {
     const { one, last } = running();
     one.at(60_000);
     const effects = one.hear('a', ack(last, 59_999));
     expect(effects.stop).toMatchObject([{ what: 'load' }]);
-    expect(loads(effects), 'what is still stopping does not start').toBe(0);
+    expect(loads(effects), 'load that is still stopping does not start').toBe(0);
     const claims = effects.stop[0]?.claims ?? [];
     const restarted = one.give({ type: 'load-stopped', claims, finished: false });
     expect(loads(restarted)).toBe(claims.length);
   });
 
-  it('is not won by an answer that is older than a lease', () => {
+  it('is not granted by an ack that is older than the lease period', () => {
     const { one, last } = running();
     one.at(60_000);
     const effects = one.hear('a', ack(last, 60_000 - ownerLeaseMs));
@@ -122,7 +122,7 @@ describe('a lease', () => {
     expect(one.state.owner.lapsed).toBe(true);
   });
 
-  it('is handed to the workers, once a heartbeat and not once an event', () => {
+  it('is passed to the workers once per heartbeat, not once per event', () => {
     const { one, last } = running();
     const grants: number[] = [];
     for (let ms = 1000; ms <= 3000; ms += 100) {
@@ -133,7 +133,7 @@ describe('a lease', () => {
     expect(Math.max(...grants)).toBeGreaterThan(3000 + ownerLeaseMs - 500);
   });
 
-  it('is not renewed for a node that missed a decision; it asks for what it misses', () => {
+  it('is not renewed for a node that missed a decision, which the node then requests', () => {
     const { scribe, one, last } = running();
     const unheard = scribe.phase('a', 1, last, { phase: 'draining', reason: 'stopped' });
     one.at(2000);
@@ -145,7 +145,7 @@ describe('a lease', () => {
 });
 
 describe('load stops', () => {
-  it('when its shard moves, and when the run drains, with the grace of the plan', () => {
+  it("when its shard moves, and with the plan's grace period when the run drains", () => {
     const { scribe, one, last } = running();
     one.at(2000);
     const moved = one.learn([scribe.down('a', 1, last, 'b')]);
@@ -156,7 +156,7 @@ describe('load stops', () => {
     expect(effects.stop).toMatchObject([{ graceMs: PLAN.gracefulStopMs }]);
   });
 
-  it('when a new coordinator never heard of the decision that started it', () => {
+  it('when a new coordinator never received the decision that started it', () => {
     const { scribe, one } = running();
     const roster = scribe.entries.find(({ kind }) => kind === 'roster') ?? null;
     one.at(2000);
@@ -167,7 +167,7 @@ describe('load stops', () => {
     expect([...one.state.owner.owned.values()].some(({ stage }) => stage === 'running')).toBe(false);
   });
 
-  it('and starts again when a new coordinator decided another T0', () => {
+  it('and restarts when a new coordinator chose a different T0', () => {
     const { scribe, one } = running();
     const roster = scribe.entries.find(({ kind }) => kind === 'roster') ?? null;
     one.at(2000);

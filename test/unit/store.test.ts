@@ -47,7 +47,7 @@ const byOther = (seq: number): Entry =>
   );
 
 describe('entries', () => {
-  it('own and of others come back as they were after reopening', async () => {
+  it('of this and other nodes are restored unchanged after reopening', async () => {
     const store = await opened();
     const own = sampleEntries();
     await store.appendOwn(own);
@@ -59,7 +59,7 @@ describe('entries', () => {
     expect(entries.filter((entry) => entry.author === other.nodeId)).toEqual([byOther(9), byOther(10)]);
   });
 
-  it('that no longer verify are left out', async () => {
+  it('that fail verification are omitted', async () => {
     const store = await opened();
     const [first, second] = sampleEntries();
     if (first === undefined || second === undefined) throw new Error('no samples');
@@ -67,15 +67,15 @@ describe('entries', () => {
     expect((await store.restore(author.nodeId)).entries).toEqual([first]);
   });
 
-  it('under impossible names or numbers are a programmer error', async () => {
+  it('with an invalid node ID or number are a programming error', async () => {
     const store = await opened();
-    expect(() => store.keep([{ ...byOther(1), author: 'a/b' }])).toThrow(/name/);
+    expect(() => store.keep([{ ...byOther(1), author: 'a/b' }])).toThrow(/node ID/);
     expect(() => store.keep([{ ...byOther(1), seq: 1.5 }])).toThrow(/number/);
   });
 });
 
 describe('windows', () => {
-  it('are held by node and number; what a restart needs to know is counted', async () => {
+  it('are stored by node and number, and the last number is restored after a restart', async () => {
     const store = await opened();
     await store.putWindows(author.nodeId, frames(1, 2, 4));
     await store.putWindows('ant', frames(1, 2, 3, 5, 12));
@@ -86,7 +86,7 @@ describe('windows', () => {
     expect(await (await opened()).restore(author.nodeId)).toEqual({ entries: [], windowLast: 4 });
   });
 
-  it('stored twice are held once', async () => {
+  it('are deduplicated', async () => {
     const store = await opened();
     await store.putWindows('ant', frames(1, 2));
     await store.putWindows('ant', frames(2));
@@ -94,20 +94,20 @@ describe('windows', () => {
   });
 });
 
-describe('a folder that does not serve', () => {
-  it('because another store holds it is locked', async () => {
+describe('an unusable folder', () => {
+  it('is reported as locked when another store has it open', async () => {
     await opened();
     expect(codeOf(await openAt(folder))).toBe('QUILT_STORE_LOCKED');
   });
 
-  it('because it is a file is not writable', async () => {
+  it('is reported as read-only when it is a file', async () => {
     const file = join(folder, 'file');
     writeFileSync(file, '');
     expect(codeOf(await openAt(file))).toBe('QUILT_STORE_READONLY');
     expect(codeOf(await openAt(join(file, 'deeper')))).toBe('QUILT_STORE_READONLY');
   });
 
-  it('because its database is damaged is corrupt', async () => {
+  it('is reported as corrupt when its database is damaged', async () => {
     const store = await opened();
     await store.putWindows('ant', frames(1));
     await closeAll();
@@ -116,17 +116,17 @@ describe('a folder that does not serve', () => {
     expect(codeOf(await openAt(folder))).toBe('QUILT_STORE_CORRUPT');
   });
 
-  it('because its disk is mounted read-only is not writable', async (context) => {
+  it('is reported as read-only on a read-only mount', async (context) => {
     const at = mountTmpfs('size=4m', context);
     execFileSync('mount', ['-o', 'remount,ro', at]);
     expect(codeOf(await openAt(at))).toBe('QUILT_STORE_READONLY');
   });
 
-  it('because its disk is full says so, at open and in the middle of work', async (context) => {
+  it('is reported as full, both on open and on write', async (context) => {
     const at = mountTmpfs('size=3m', context);
     const store = await opened(at);
     const fill = async (): Promise<void> => {
-      // Random, because LevelDB compresses.
+      // Use random data, because LevelDB compresses.
       for (let number = 1; number <= 200; number++) await store.putWindows('ant', [{ number, payload: randomBytes(64 * 1024) }]);
     };
     await expect(fill()).rejects.toThrow(/QUILT_STORE_FULL/);
@@ -137,7 +137,7 @@ describe('a folder that does not serve', () => {
   });
 });
 
-/** A small file system of its own; only root can mount one. */
+/** Mounts a small dedicated file system, which requires root. */
 function mountTmpfs(options: string, context: { skip: (reason: string) => never }): string {
   const at = join(folder, `disk-${mounts.length}`);
   mkdirSync(at);

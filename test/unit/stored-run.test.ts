@@ -1,5 +1,4 @@
-// What a run left behind, found: in its folder, in the folder of the node that coordinated it, and with the nodes that
-// outlived a run that was killed.
+// Tests locating a stored run: in its folder, in the coordinator's folder, or with the nodes that survived a killed run.
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,7 +25,7 @@ const report = (scenario: string, run: object = {}, nodes: readonly object[] = [
   'timeline.json': timeline,
 });
 
-it('finds a run in its folder, and in that of the node that coordinated it', () => {
+it("finds a run in its own folder and in its coordinator's", () => {
   expect([storedReport(folder), storedTimeline(folder)]).toMatchObject([null, { ok: false, problems: [{ code: 'QUILT_NO_TIMELINE' }] }]);
   write('report', report('a'));
   expect(storedReport(folder)).toMatchObject({ summary: { run: { scenario: 'a' }, verdict: { reasons: [] } }, text: 'text' });
@@ -35,21 +34,21 @@ it('finds a run in its folder, and in that of the node that coordinated it', () 
   expect(storedTimeline(folder)).toMatchObject({ ok: true, value: { timeline, heat: [{ metric: 'm' }] } });
 });
 
-it('takes the report of the node that knows most, where the run was killed before it had one', () => {
+it('uses the report of the node with the most data if the run was killed before reporting', () => {
   write('nodes/one/report', { ...report('little'), 'windows.bin': 'xx' });
   write('nodes/two/report', { ...report('much'), 'windows.bin': 'xxxx' });
   write('nodes/seed', { 'node.log': '' });
   expect(storedReport(folder)).toMatchObject({
     summary: {
       run: { scenario: 'much', madeAloneBy: 'two' },
-      verdict: { reasons: [{ level: 'taint', message: expect.stringContaining('from two,') }] },
+      verdict: { reasons: [{ level: 'taint', message: expect.stringContaining('only the data of two') }] },
     },
   });
   expect(storedTimeline(folder)).toMatchObject({ ok: true, value: { heat: [] } });
   expect(storedPlace(folder)).toBe(join(folder, 'nodes', 'two', 'report'));
 });
 
-it("takes the whole swarm's report before one that a node made alone, wherever they lie", () => {
+it("prefers the whole swarm's report to a single node's, wherever they are stored", () => {
   write('nodes/one/report', { ...report('alone', { madeAloneBy: 'one' }), 'windows.bin': 'xxxx' });
   expect(storedReport(folder)).toMatchObject({ summary: { run: { scenario: 'alone', madeAloneBy: 'one' } } });
   write('.', report('cut off', { madeAloneBy: 'seed' }));
@@ -59,10 +58,10 @@ it("takes the whole swarm's report before one that a node made alone, wherever t
   expect(storedReport(folder)?.summary.run).toEqual({ scenario: 'whole', end: 'completed' });
   expect(storedPlace(folder, 'timeline.json')).toBe(join(folder, 'nodes', 'two', 'report'));
   write('nodes/two/report', report('lost', { end: 'quorum-lost' }, [coordinator]));
-  expect(storedReport(folder)?.summary.run, 'a coordinator that was left alone').toMatchObject({ scenario: 'cut off' });
+  expect(storedReport(folder)?.summary.run, 'a coordinator that lost quorum').toMatchObject({ scenario: 'cut off' });
 });
 
-it('tells a run whose report is not written yet from a start that came to nothing', () => {
+it('distinguishes a run without a report yet from a failed start', () => {
   write('nodes/seed', { 'node.log': 'forming' });
   write('.', { 'windows.bin': '', 'manifest.json': '{}' });
   expect(hasRun(folder)).toBe(false);
@@ -70,16 +69,16 @@ it('tells a run whose report is not written yet from a start that came to nothin
   expect(hasRun(folder)).toBe(true);
 });
 
-it('says what is wrong with what cannot be read', () => {
+it('reports unreadable files', () => {
   write('.', { ...report('b'), 'summary.json': '{"run"', 'timeline.json': '[' });
   expect(storedReport(folder)).toBe(null);
   expect(storedTimeline(folder, 'that run')).toMatchObject({ ok: false, problems: [{ message: expect.stringContaining('that run') }] });
 });
 
-it('takes no run for running whose node was killed and left its socket behind', () => {
+it('does not treat a run as active when its killed node left a socket behind', () => {
   write('nodes/seed', { 'control.sock': '', pid: `${process.pid}\n` });
   expect(isRunning(folder)).toBe(true);
-  // No process has it: numbers end at 2^22.
+  // No process can have this PID, because the maximum is 2^22.
   write('nodes/seed', { pid: `${2 ** 22 + 1}\n` });
   expect(isRunning(folder)).toBe(false);
 });

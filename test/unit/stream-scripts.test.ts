@@ -1,5 +1,5 @@
-// From a stream's options to codecs, scripts, rates and complaints: what is offered in which order, and that no option
-// makes packets that cannot be sent.
+// Tests how stream options become codecs, packet scripts, rates and validation problems. No option may produce packets
+// that cannot be sent.
 
 import { describe, expect, it } from 'vitest';
 import { ok } from '../../node/base/errors.ts';
@@ -46,14 +46,14 @@ describe('codecs', () => {
     expect(codecsOf(written).map(({ name, payloadType, clockRateHz }) => [name, payloadType, clockRateHz])).toEqual(expected);
   });
 
-  it('say what receivers need to know', () => {
+  it('include the parameters that receivers need', () => {
     expect(codecsOf(audio({ codec: 'opus' }))[0]?.channels).toBe(2);
     expect(codecsOf(video({ codec: 'H264' }))[0]?.fmtp).toBe('packetization-mode=1;profile-level-id=42e01f');
   });
 });
 
 describe('scripts', () => {
-  it('are there for every codec, by upper-case name, with the packet time and bit rate that were written', () => {
+  it('exist for every codec, keyed by upper-case name, with the configured packet time and bit rate', () => {
     const scripts = scriptsOf(audio({ codec: 'opus', accept: ['PCMU'], packetTime: '40ms', bitrate: '24k' }), noFiles);
     expect([...scripts].map(([name, { codec, cycleMs, packets }]) => [name, codec, cycleMs, packets[0]?.payload.length])).toEqual([
       ['OPUS', 'opus', 40, 120],
@@ -61,7 +61,7 @@ describe('scripts', () => {
     ]);
   });
 
-  it('of video have the bit rate on the wire', () => {
+  it('for video match the bit rate on the wire', () => {
     const script = scriptsOf(video({ codec: 'H264', bitrate: '1.5M', framesPerSecond: 30, keyframeEvery: '1s' }), noFiles).get('H264');
     expect(script && scriptBitsPerSecond(script) / 1.5e6).toBeCloseTo(1, 2);
     expect(script?.cycleMs).toBe(1000);
@@ -78,7 +78,7 @@ describe('scripts', () => {
     ]);
   });
 
-  it('play bare frames of codecs that are not ours to make', () => {
+  it('play raw frames for codecs without a built-in encoder', () => {
     const files: Record<string, Uint8Array> = { 'a.g722': new Uint8Array(500), 'a.g729': new Uint8Array(65) };
     const packets = (['G722', 'G729'] as const).map((codec) => {
       const [script] = scriptsOf(audio({ codec, file: `a.${codec.toLowerCase()}` }), (path) => files[path] as Uint8Array).values();
@@ -98,7 +98,7 @@ describe('scripts', () => {
     ]);
   });
 
-  it('are as long as a peer asks for, where that can be', () => {
+  it("use the peer's requested packet time where possible", () => {
     const packetOf = (written: Written, codec: string, askedMs: number | null) => {
       const script = scriptChoice(written, () => wavOf(800))(codec, askedMs);
       return [script?.codec, script && script.cycleMs / script.packets.length, script?.packets[0]?.payload.length];
@@ -111,7 +111,7 @@ describe('scripts', () => {
     expect(packetOf('video-150k', 'VP8', 40)[0]).toBe('VP8');
   });
 
-  it.each([{ file: 'talk.wav' }, { pcap: 'talk.wav' }])('name the file that cannot be read: %j', (source) => {
+  it.each([{ file: 'talk.wav' }, { pcap: 'talk.wav' }])('name the unreadable file: %j', (source) => {
     expect(() => scriptsOf(audio(source), () => new Uint8Array(9))).toThrow(/^talk\.wav: .+ \(not-(wav|pcap)\)$/);
   });
 });
@@ -121,22 +121,22 @@ it.each([
   ['audio-80k', 50],
   [audio({ packetTime: '10ms' }), 100],
   [audio({ pcap: 'call.pcap' }), 50],
-] as const)('%j is %d packets a second', (written, expected) => {
+] as const)('%j is %d packets per second', (written, expected) => {
   expect(streamPacketsPerSecond(written)).toBe(expected);
 });
 
-it('counts the packets of video by its script', () => {
+it('counts video packets from the script', () => {
   const written = video({ bitrate: '1M' });
   const [script] = scriptsOf(written, noFiles).values();
   expect(streamPacketsPerSecond(written)).toBe((script?.packets.length ?? Number.NaN) / 2);
 });
 
-describe('complaints', () => {
-  it('name the missing file and its place', () => {
+describe('validation problems', () => {
+  it('name the missing file and its key', () => {
     expect(checkStreamFiles(audio({ file: 'a.wav' }), 'media.audio', { ...everything, fileExists: (path) => path !== 'a.wav' })).toEqual([
       {
         code: 'QUILT_MEDIA_FILE',
-        message: 'there is no file a.wav',
+        message: 'file not found: a.wav',
         key: 'media.audio.file',
         hint: 'paths are relative to the scenario file',
       },
@@ -158,7 +158,7 @@ describe('complaints', () => {
     ['packetTime', audio({ packetTime: '0ms' })],
     ['bitrate', audio({ codec: 'opus', bitrate: '600k' })],
     ['bitrate', video({ bitrate: '20k', framesPerSecond: 120 })],
-  ])('%s of %j', (name, written) => {
+  ])('report %s for %j', (name, written) => {
     expect(checkStreamFiles(written, 'k', everything).map(({ key }) => key)).toEqual([`k.${name}`]);
   });
 
@@ -170,11 +170,11 @@ describe('complaints', () => {
     audio({ codec: 'opus', packetTime: '120ms' }),
     audio({ file: 'a.wav', accept: ['PCMA'] }),
     video({ codec: 'H264', bitrate: '20k' }),
-  ] as StreamOptions[])('none of %j', (written) => {
+  ] as StreamOptions[])('report nothing for %j', (written) => {
     expect(checkStreamFiles(written, 'k', everything)).toEqual([]);
   });
 
-  it('tell before a run what cannot be played', () => {
+  it('report unplayable files before the run', () => {
     const facts = { ...everything, read: () => ok(Buffer.from('ID3 song')) };
     expect(checkStreamFiles(audio({ file: 'a.wav' }), 'k', facts)).toMatchObject([
       { key: 'k.file', message: expect.stringContaining('a.wav') },
