@@ -1,5 +1,5 @@
-// The loop and the performer: one event at a time, ticks also under a flood, bounded inbox, nothing published before it
-// is stored, a fault ends it.
+// Tests the node's event loop and effect executor: one event at a time, ticks under a message flood, a bounded inbox,
+// persisting before publishing, and stopping on an exception.
 
 import { describe, expect, it, vi } from 'vitest';
 import { type Effects, type NodeEvent, noEffects } from '../../node/core/events.ts';
@@ -34,14 +34,14 @@ function lab(perform: (effects: Effects) => Promise<void> = async () => {}, step
 }
 
 describe('the loop', () => {
-  it('ticks at least each 50 ms with nothing to do', async () => {
+  it('ticks at least every 50 ms when idle', async () => {
     const { clock, typesSeen } = lab();
     await clock.advance(500);
     expect(typesSeen().length).toBeGreaterThanOrEqual(9);
     expect(new Set(typesSeen())).toEqual(new Set(['tick']));
   });
 
-  it('ticks each 250 ms while it is relaxed', async () => {
+  it('ticks every 250 ms while relaxed', async () => {
     let isRelaxed = true;
     const { clock, events } = lab(undefined, undefined, () => isRelaxed);
     await clock.advance(1000);
@@ -51,7 +51,7 @@ describe('the loop', () => {
     expect(events).toHaveLength(10);
   });
 
-  it('takes the next event only when the effects of the last are handed over', async () => {
+  it('processes the next event only after the effects of the previous one are dispatched', async () => {
     const { promise, resolve } = Promise.withResolvers<void>();
     const { clock, loop, typesSeen } = lab(() => promise);
     loop.push(heartbeat);
@@ -63,7 +63,7 @@ describe('the loop', () => {
     expect(typesSeen()).toEqual(['gossip', 'peer-up']);
   });
 
-  it('drops and counts what a peer sends to its full queue, never what its own parts say', async () => {
+  it("drops and counts messages when a peer's queue is full, but never local events", async () => {
     const { clock, loop, typesSeen } = lab(() => new Promise(() => {}));
     loop.push({ type: 'peer-up', peer: 'first' });
     await clock.advance(0);
@@ -75,7 +75,7 @@ describe('the loop', () => {
     expect(typesSeen()).toEqual(['peer-up']);
   });
 
-  it('decodes the messages of voters first, and those of other peers in turns', async () => {
+  it('decodes messages from voters first, then from other peers round-robin', async () => {
     const { clock, loop } = lab();
     const decoded: string[] = [];
     for (const name of ['flood 1', 'flood 2', 'flood 3', 'other 1', 'voter 1', 'voter 2']) {
@@ -85,7 +85,7 @@ describe('the loop', () => {
     expect(decoded).toEqual(['voter 1', 'voter 2', 'flood 1', 'other 1', 'flood 2', 'flood 3']);
   });
 
-  it.each(['flood', 'voter'])('decodes no more than its budget of a %s, and delays nobody else', async (peer) => {
+  it.each(['flood', 'voter'])('limits decoding for a %s to its budget without delaying other peers', async (peer) => {
     const { clock, loop } = lab();
     const decoded = { floodBytes: 0, others: 0 };
     for (let second = 1; second <= 10; second++) {
@@ -107,7 +107,7 @@ describe('the loop', () => {
     expect(Math.abs(decoded.floodBytes - budgetBytes)).toBeLessThanOrEqual(MIB);
   });
 
-  it('charges a peer for the entries that its requests make it send', async () => {
+  it('charges a peer for the entries sent in response to its requests', async () => {
     let answers = 0;
     const entries = Array.from({ length: 400 }, (_, seq) => entry(seq));
     const { clock, loop } = lab(undefined, ({ type }) => {
@@ -121,7 +121,7 @@ describe('the loop', () => {
     expect(answers).toBe(82);
   });
 
-  it('holds a bounded number of bytes from many peers, and drops from the longest queue', () => {
+  it('limits the total bytes from all peers, and drops from the longest queue', () => {
     const inbox = new Inbox<string>(() => false);
     for (let peer = 0; peer < 50; peer++) for (let count = 0; count < 8; count++) inbox.add(`flood-${peer}`, MIB, 'flood', 0);
     expect(inbox.bytes).toBe(INBOX_LIMITS.bytesMax);
@@ -130,7 +130,7 @@ describe('the loop', () => {
     expect(Array.from({ length: 51 }, () => inbox.take(0))).toContain('other');
   });
 
-  it('stamps events when they are stepped and ticks in between when that takes long', async () => {
+  it('timestamps events when they are processed, and ticks between slow events', async () => {
     const parts = lab(async () => parts.clock.jump(30));
     const { loop, events } = parts;
     for (let count = 0; count < 6; count++) loop.push(heartbeat);
@@ -141,14 +141,14 @@ describe('the loop', () => {
     expect(events.slice(0, 8).some(({ type }) => type === 'tick')).toBe(true);
   });
 
-  it('notes that the wall clock was set', async () => {
+  it('detects a step of the wall clock', async () => {
     const { clock, events } = lab();
     clock.stepWall(-60_000);
     await clock.advance(200);
     expect(events.filter(({ type }) => type === 'clock-jumped')).toMatchObject([{ byMs: -60_000 }]);
   });
 
-  it('takes no pause between its readings of the two clocks for that', async () => {
+  it('does not mistake a pause between reading the two clocks for a step', async () => {
     const { clock, typesSeen } = lab();
     const { wallMs } = clock;
     vi.spyOn(clock, 'wallMs').mockImplementationOnce(() => {
@@ -160,7 +160,7 @@ describe('the loop', () => {
     expect(typesSeen()).not.toContain('clock-jumped');
   });
 
-  it('stops for good at an exception', async () => {
+  it('stops permanently on an exception', async () => {
     const { clock, loop, faults } = lab(undefined, () => {
       throw new Error('broken invariant');
     });
@@ -224,7 +224,7 @@ describe('performing effects', () => {
     expect(calls).toEqual(['persist', 'entries', 'publish', 'learn', 'send', 'start', 'stop', 'report', 'exit']);
   });
 
-  it('does nothing that follows from an entry which is not on disk', async () => {
+  it('performs no further effects if an entry cannot be persisted', async () => {
     const { perform, calls } = performer(() => Promise.reject(new Error('disk full')));
     await perform(everything());
     expect(calls).toEqual(['failed: disk full']);

@@ -1,4 +1,5 @@
-// The machine under a load node, from the texts of /proc through a window to the lines of a report, and to nowhere else.
+// Tests the host metrics of a load node, from /proc through a window to the report's series. They must not reach the
+// aggregate.
 
 import { expect, it } from 'vitest';
 import { beginReading } from '../../node/metrics/kit/reading.ts';
@@ -39,7 +40,7 @@ function readingOf(windows: readonly (readonly [string, Window])[]) {
   return findings.end();
 }
 
-it('comes through a window as shares and rates, and is no metric', () => {
+it('are carried in a window as fractions and rates, and are not aggregated as metrics', () => {
   const window = { ...EMPTY, series: rowsBetween(1, 2) };
   expect(decodeWindow(encodeWindow(window))).toEqual({ ok: true, value: window });
   expect(Object.fromEntries(readingOf([['a', window]]).series.map(({ name, values }) => [name, values[0]]))).toMatchObject({
@@ -55,7 +56,7 @@ it('comes through a window as shares and rates, and is no metric', () => {
   expect([...aggregate.series.keys()]).toEqual([]);
 });
 
-it('says nothing without /proc, or of counters that were reset', () => {
+it('reports nothing without /proc or for counters that were reset', () => {
   expect(createMachineMeter({ read: () => '' })()).toEqual([]);
   expect(rowsBetween(2, 1).map(({ metric }) => metric)).toEqual([MACHINE_ROW.memory]);
   expect(readingOf([['a', EMPTY]]).series.map(({ name }) => name)).toEqual(['node_cpu_cores', 'node_loop_delay', 'node_memory']);

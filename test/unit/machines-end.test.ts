@@ -1,5 +1,5 @@
-// The end of a launch's machines, as its launcher waits for it: they leave by themselves until somebody says "stop now",
-// a vendor that is silent keeps no other's machines, and who leaves is told what may be left.
+// Tests how the launcher waits for its instances to terminate: they shut down automatically unless the user forces a
+// stop, an unresponsive provider does not delay the others, and a user who stops waiting is told what may remain.
 
 import { expect, it } from 'vitest';
 import type { Cloud } from '../../bootstrap/cloud.ts';
@@ -20,7 +20,7 @@ interface Bench {
   readonly clock: HandClock;
   readonly one: MemoryCloud;
   readonly machines: MachinesEnd;
-  /** Of the end, when it has come. */
+  /** The result of the teardown, once it has finished. */
   readonly said: string[];
   end(): void;
 }
@@ -43,7 +43,7 @@ async function bench({ isTwoSilent = false } = {}): Promise<Bench> {
   return { clock, one, machines, said, end };
 }
 
-it('gives them time to leave by themselves, and none when somebody says "stop now"', async () => {
+it('waits for instances to shut down, and terminates them immediately on a forced stop', async () => {
   const { clock, one, machines, said, end } = await bench();
   end();
   await clock.advance(20_000);
@@ -55,7 +55,7 @@ it('gives them time to leave by themselves, and none when somebody says "stop no
   expect(said).toEqual(['all gone']);
 });
 
-it('begins before the run has ended: a cancelled job has seconds', async () => {
+it('can start terminating before the run has ended, because a canceled job has only seconds', async () => {
   const { clock, one, machines, said, end } = await bench();
   machines.now();
   await clock.advance(0);
@@ -65,7 +65,7 @@ it('begins before the run has ended: a cancelled job has seconds', async () => {
   expect(said).toEqual(['all gone']);
 });
 
-it('does not wait for a silent vendor before it ends the machines of another, and can be left', async () => {
+it('terminates the instances of one provider while another is unresponsive, and can be abandoned', async () => {
   const { clock, one, machines, said, end } = await bench({ isTwoSilent: true });
   end();
   await clock.advance(30_000);
@@ -77,7 +77,7 @@ it('does not wait for a silent vendor before it ends the machines of another, an
   expect(said).toEqual(['QUILT_FLEET_LEFT']);
 });
 
-it('has the vendors told before it is left', async () => {
+it('sends the termination requests before it is abandoned', async () => {
   const { clock, machines, said, end } = await bench({ isTwoSilent: true });
   machines.now();
   machines.leave();
@@ -88,7 +88,7 @@ it('has the vendors told before it is left', async () => {
   expect(said).toEqual(['QUILT_FLEET_LEFT']);
 });
 
-it('is no pass when machines may be left, and no other failure is hidden', () => {
+it('turns a pass into a failure if instances may remain, and keeps any other failure', () => {
   const left = leftBehind(record);
   expect([exitWithLeft('pass', []), exitWithLeft('pass', left), exitWithLeft('thresholdFailed', left)]).toEqual([
     'pass',

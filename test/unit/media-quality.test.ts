@@ -1,4 +1,4 @@
-// What a stream's meter makes of intervals in which nothing came. An outage has the lowest MOS, and a pause has none.
+// Tests how the quality meter scores intervals without packets: an outage gets the lowest MOS, and a pause gets none.
 
 import { expect, it } from 'vitest';
 import { createMediaEngine } from '../../node/media/engine.ts';
@@ -16,13 +16,13 @@ const [GOOD, SILENT] = [{ came: 250 }, {}];
 
 it.each<[string, Step[], number[], string?]>([
   ['a pause', [GOOD, SILENT, SILENT, { came: 249, lost: 1 }], [4.4, 4.4]],
-  ['an outage that the next packet proves', [GOOD, SILENT, SILENT, { came: 250, lost: 500 }], [4.4, 1, 1, 1.4]],
-  ['a peer whose RTCP stops too, once', [SILENT, { peerGoneMs: 9000 }, 'given up'], [1, 1]],
-  ['an outage by the word of the owner, until packets come', [SILENT, 'given up', SILENT, GOOD, SILENT], [1, 1, 4.4]],
-  ['no long pause before an outage', [SILENT, SILENT, SILENT, SILENT, 'given up'], [1, 1]],
-  ['no silence from before a hold', [SILENT, 'held', 'given up'], []],
-  ['nothing that our own socket dropped', [{ socketDrops: 9 }, 'given up'], []],
-  ['no codec that has no MOS', [GOOD, SILENT, 'given up'], [], 'G722'],
+  ['an outage that the next packet reveals', [GOOD, SILENT, SILENT, { came: 250, lost: 500 }], [4.4, 1, 1, 1.4]],
+  ['a peer whose RTCP also stops, only once', [SILENT, { peerGoneMs: 9000 }, 'given up'], [1, 1]],
+  ['an outage declared by the owner, until packets arrive', [SILENT, 'given up', SILENT, GOOD, SILENT], [1, 1, 4.4]],
+  ['no long pause that precedes an outage', [SILENT, SILENT, SILENT, SILENT, 'given up'], [1, 1]],
+  ['no silence that precedes a hold', [SILENT, 'held', 'given up'], []],
+  ['no interval in which the local socket dropped packets', [{ socketDrops: 9 }, 'given up'], []],
+  ['no codec without a MOS model', [GOOD, SILENT, 'given up'], [], 'G722'],
 ])('scores %s', (_what, steps, wanted, codec = 'PCMU') => {
   const scores: number[] = [];
   let [expected, received] = [0, 0];

@@ -1,5 +1,5 @@
-// Packet scripts: that the profiles have the rate their names promise, that every script keeps the engine's contract
-// (packet-script.ts), and that files become the packets they should.
+// Tests packet scripts: profiles have the rates in their names, every script satisfies the engine's contract
+// (packet-script.ts), and files convert to the expected packets.
 
 import { describe, expect, it } from 'vitest';
 import { type PacketScript, scriptBitsPerSecond, scriptPacketsPerSecond } from '../../node/media/packet-script.ts';
@@ -59,13 +59,13 @@ function capture(packets: readonly Captured[], type = 0): Uint8Array {
 }
 
 describe('profiles', () => {
-  it('audio-80k is PCMU at 20 ms: 200 bytes, fifty times a second', () => {
+  it('audio-80k is PCMU at 20 ms: 200 bytes, 50 times per second', () => {
     const script = profileScript('audio-80k');
     expect([script.codec, scriptBitsPerSecond(script), scriptPacketsPerSecond(script)]).toEqual(['PCMU', 80_000, 50]);
     expect(script).toMatchObject({ kind: 'audio', clockRateHz: 8000, cycleMs: 20, cycleTicks: 160 });
   });
 
-  it('video-150k is 150 kbit/s within 1 %, 15 frames a second, a larger keyframe in two seconds', () => {
+  it('video-150k is 150 kbit/s within 1 %, at 15 frames per second, with a larger key frame every two seconds', () => {
     const script = profileScript('video-150k');
     expect(scriptBitsPerSecond(script) / 150_000).toBeCloseTo(1, 2);
     expect(script.packets.filter(({ marker }) => marker)).toHaveLength(30);
@@ -77,7 +77,7 @@ describe('profiles', () => {
 });
 
 describe('tones', () => {
-  it.each(['PCMU', 'PCMA'] as const)('%s has no seam where the cycle begins again, and the level of speech', (codec) => {
+  it.each(['PCMU', 'PCMA'] as const)('%s loops seamlessly at the level of speech', (codec) => {
     const { packets } = patternScript({ codec, ptimeMs: 20 });
     const samples = decodeG711(codec, (packets[0] as (typeof packets)[0]).payload);
     expect(samples).toHaveLength(160);
@@ -92,7 +92,7 @@ describe('tones', () => {
     [30, 119, '7303'],
     [60, 239, '7b03'],
     [120, 476, '7b06'],
-  ])('Opus of %i ms has %i bytes and says how many frames they are', (ptimeMs, bytes, beginning) => {
+  ])('Opus of %i ms has %i bytes and declares its frame count', (ptimeMs, bytes, beginning) => {
     const { packets, cycleTicks } = patternScript({ codec: 'opus', ptimeMs });
     const payload = Buffer.from((packets[0] as (typeof packets)[0]).payload);
     expect([payload.length, payload.subarray(0, beginning.length / 2).toString('hex'), cycleTicks]).toEqual([
@@ -104,7 +104,7 @@ describe('tones', () => {
 });
 
 describe('video', () => {
-  it.each(videos)('$codec at $bitsPerSecond bit/s and $framesPerSecond frames a second has that rate within 1 %', (init) => {
+  it.each(videos)('$codec at $bitsPerSecond bit/s and $framesPerSecond frames per second has that rate within 1 %', (init) => {
     expect(scriptBitsPerSecond(videoScript(init)) / init.bitsPerSecond).toBeCloseTo(1, 2);
   });
 
@@ -119,7 +119,7 @@ describe('video', () => {
     expect(Math.max(...steps) - Math.min(...steps)).toBeLessThan(1e-6);
   });
 
-  it('gives VP8 frames picture ids only where they can go on from cycle to cycle', () => {
+  it('gives VP8 frames picture IDs only if they can continue across cycles', () => {
     const idsOf = (gop: number): (number | null)[] =>
       videoScript({ codec: 'VP8', bitsPerSecond: 100_000, framesPerSecond: 30, gop, packetBytesMax: 1200 }).packets.map(({ payload }) =>
         (payload[0] as number) >= 0x80 ? (payload[2] as number) : null,
@@ -130,7 +130,7 @@ describe('video', () => {
 });
 
 describe('files', () => {
-  it('plays a WAV in packets, the last filled up with silence', () => {
+  it('splits a WAV file into packets, and pads the last with silence', () => {
     const script = unwrap(wavScript({ bytes: wav(400), codec: 'PCMA', ptimeMs: 20 }));
     expect(script).toMatchObject({ codec: 'PCMA', cycleMs: 60, cycleTicks: 480 });
     expect(script.packets.map(({ dueMs, timestamp, marker }) => [dueMs, timestamp, marker])).toEqual([
@@ -144,7 +144,7 @@ describe('files', () => {
     expect(wavScript({ bytes: new Uint8Array(9), codec: 'PCMU', ptimeMs: 20 })).toMatchObject({ ok: false, failure: { kind: 'not-wav' } });
   });
 
-  it('replays a capture with its timing, over the wrap of its timestamps, one step beyond its end', () => {
+  it('replays a capture with its timing across a timestamp wrap, and extends the cycle by one step', () => {
     const bytes = capture([5000, 5021, 5039, 5060].map((atMs, index) => ({ atMs, timestamp: 0xffff_ff00 + index * 160 })));
     const script = unwrap(pcapScript({ bytes, kind: 'audio' }));
     expect(script.packets.map(({ dueMs, timestamp }) => [dueMs, timestamp])).toEqual([
@@ -222,7 +222,7 @@ describe('files', () => {
       ]),
       { choice: { port: 1 } },
     ],
-  ])('says %s when a capture cannot be replayed', (kind, bytes, options) => {
+  ])('reports %s when a capture cannot be replayed', (kind, bytes, options) => {
     expect(pcapScript({ bytes, kind: 'audio', ...options })).toMatchObject({ ok: false, failure: { kind } });
   });
 });
@@ -250,7 +250,7 @@ describe('every script', () => {
       ),
     ],
   ];
-  it.each(all)('%s keeps the contract', (_, { packets, cycleMs, cycleTicks, clockRateHz }) => {
+  it.each(all)('%s satisfies the contract', (_, { packets, cycleMs, cycleTicks, clockRateHz }) => {
     let due = 0;
     for (const { dueMs, payload } of packets) {
       expect(dueMs).toBeGreaterThanOrEqual(due);
@@ -259,7 +259,7 @@ describe('every script', () => {
     }
     expect(due).toBeLessThan(cycleMs);
     expect(Number.isInteger(cycleTicks) && packets.every(({ timestamp }) => Number.isInteger(timestamp))).toBe(true);
-    // Timestamps advance as time does: no drift from cycle to cycle.
+    // Timestamps must match elapsed time, so that cycles do not drift.
     expect(Math.abs((cycleTicks * 1000) / clockRateHz - cycleMs)).toBeLessThan(0.01);
   });
 });

@@ -1,5 +1,5 @@
-// The timing wheel: never early, at most one slot and one advance late, over laps, stalls and callbacks that change the
-// wheel under its feet.
+// Tests the timing wheel: entries never fire early and at most one slot plus one advance late, across revolutions,
+// stalls and callbacks that modify the wheel.
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -29,7 +29,7 @@ describe('the timing wheel', () => {
     }
   });
 
-  it('fires what is overdue after a stall of many laps, and what was inserted overdue', () => {
+  it('fires overdue entries after a stall of many revolutions, and entries inserted overdue', () => {
     const wheel = new Wheel(0);
     const fired: number[] = [];
     wheel.insert(0, 5);
@@ -43,7 +43,7 @@ describe('the timing wheel', () => {
     expect(wheel.has(2)).toBe(true);
   });
 
-  it('forgets what is removed, also by a callback of the same moment, and moves what is inserted again', () => {
+  it('skips removed entries, also those removed by a callback, and reschedules reinserted ones', () => {
     const wheel = new Wheel(0);
     const fired: number[] = [];
     for (const entry of [0, 1, 2, 3]) wheel.insert(entry, 10);
@@ -75,7 +75,7 @@ describe('the timing wheel', () => {
     expect(count).toBe(2_002);
   });
 
-  it('says how long it will be quiet', () => {
+  it('reports when the next entry is due', () => {
     const wheel = new Wheel(100);
     expect(wheel.quietUntilMs(20)).toBe(Number.POSITIVE_INFINITY);
     wheel.insert(0, 107.3);

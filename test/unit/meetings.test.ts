@@ -1,4 +1,4 @@
-// Which meetings exist: only what nodes of the run wrote counts, whenever the roster that says so arrives.
+// Tests that only meeting records written by nodes in the roster count, whenever the roster arrives.
 
 import { describe, expect, it } from 'vitest';
 import { meetingsIn } from '../../node/core/meetings.ts';
@@ -9,7 +9,7 @@ import { configOf } from '../support/story.ts';
 
 const fact = (meeting: number, id: string) => ({ meeting, values: { id } });
 
-/** A swarm of three whose roster is sealed, and what its members and a stranger wrote about meetings. */
+/** Returns the log of a three-node swarm with a sealed roster, with meeting records from members and from an outsider. */
 function history() {
   const scribe = createScribe();
   for (const node of ['n0', 'n1', 'n2', 'stranger']) scribe.hello(node);
@@ -30,7 +30,7 @@ function nodeWith(entries: readonly unknown[]): NodeState {
 }
 
 describe('meetings', () => {
-  it('are those that nodes in the roster wrote, the latest of each', () => {
+  it('are the latest records written by nodes in the roster', () => {
     const { facts, torndown } = meetingsIn(nodeWith(history()));
     expect([...facts].map(([meeting, { facts: one, author }]) => [meeting, one.values.id, author])).toEqual([
       [0, 'again', 'n2'],
@@ -39,7 +39,7 @@ describe('meetings', () => {
     expect([...torndown]).toEqual([]);
   });
 
-  it('count from the moment the roster is known, also when they came first', () => {
+  it('count once the roster is known, even if they arrived earlier', () => {
     const entries = history();
     const isLate = (kind: string): boolean => kind === 'roster';
     const state = nodeWith(

@@ -1,12 +1,11 @@
-// Parts of a run by the second, put together: however a run is cut into overlapping parts, the whole is what was sent
-// at once.
+// Tests that merging overlapping timeline parts yields the full timeline, however it is split.
 
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { LiveTimeline } from '../../node/runtime/collector.ts';
 import { mergeTimeline } from '../../tools/console/server/merge-timeline.ts';
 
-/** A run of `length` seconds, its points from `from` on; series and heat begin where they do. */
+/** Returns the points of a run of `length` seconds from `from` on. Its series and heat map start at `seriesFrom`. */
 function partOf(length: number, from: number, seriesFrom: number): LiveTimeline {
   const seconds = Array.from({ length: length - from }, (_, index) => from + index);
   const has = length > seriesFrom;
@@ -36,7 +35,7 @@ function partOf(length: number, from: number, seriesFrom: number): LiveTimeline 
   };
 }
 
-it('gives the whole, whatever the parts', () => {
+it('yields the full timeline for any split', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 30 }),
@@ -59,7 +58,7 @@ it('gives the whole, whatever the parts', () => {
   );
 });
 
-it('keeps what has gone silent, with nothing in it, and takes columns that are new', () => {
+it('keeps series that stop, with empty values, and adds new columns', () => {
   const whole = partOf(3, 0, 0);
   const part = partOf(5, 2, 9);
   const [group] = part.timeline.groups;

@@ -1,5 +1,5 @@
-// A node's figures outside: names and units, what windows add up to, and the bytes of each format, read back by readers
-// that know only the specifications.
+// Tests the export of a node's metrics: names and units, accumulation over windows, and the bytes of each format,
+// parsed by independent readers.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -77,7 +77,7 @@ describe('names', () => {
     expect(outsideName(metric, kind, unit).name).toBe(name);
   });
 
-  it('never make one label of two tags, nor take what formats and nodes need', () => {
+  it('never merge two tags into one label or use reserved labels', () => {
     expect(labelsOf({ 'a.b': '1', a_b: '2', le: '3', node: '4', '0x': '5', __name__: '6' })).toEqual([
       ['a_b', '1'],
       ['a_b_', '2'],
@@ -89,8 +89,8 @@ describe('names', () => {
   });
 });
 
-describe('the page', () => {
-  it.each([false, true])('keeps the rules and has what the windows hold (OpenMetrics: %s)', (isOpen) => {
+describe('the exposition format', () => {
+  it.each([false, true])('is valid and contains the values of the windows (OpenMetrics: %s)', (isOpen) => {
     const { samples, complaints } = readExposition(prometheusText(snapshotOf(WINDOWS), isOpen), isOpen);
     expect(complaints).toEqual([]);
     const find = (name: string, labels: Record<string, string> = {}): number | undefined =>
@@ -111,7 +111,7 @@ describe('the page', () => {
     ).toEqual([1, 1, 2, 3, 3, 4, 4, 5]);
   });
 
-  it('is read strictly: planted faults are found', () => {
+  it('is parsed strictly, so that injected errors are detected', () => {
     const page = prometheusText(snapshotOf(WINDOWS), false);
     const spoil = (from: string | RegExp, to: string): number => readExposition(page.replace(from, to)).complaints.length;
     expect(spoil('quilt_data_sent_bytes_total{', 'quilt_data_sent{')).toBeGreaterThan(0);
@@ -121,7 +121,7 @@ describe('the page', () => {
     expect(readExposition(page, true).complaints.length).toBeGreaterThan(0);
   });
 
-  it('stays bounded, loses no count, and does not mix what has one name outside', () => {
+  it('stays bounded, loses no counts, and does not merge metrics whose exported names collide', () => {
     const many = Array.from({ length: 50 }, (_, index) => counter('x', 2, { index: String(index) }));
     const { samples } = readExposition(prometheusText(snapshotOf([bare(many)], 20), false));
     const found = samples.filter(({ name }) => name === 'quilt_x_total');
@@ -138,7 +138,7 @@ describe('the page', () => {
     expect(readExposition(prometheusText(snapshotOf([bare(names)]), false)).types.size).toBeLessThanOrEqual(FAMILY_BOUNDS.familiesMax + 1);
   });
 
-  it('puts every value into a bucket that holds it', () => {
+  it('puts every value into the correct bucket', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 3_600_000 }), { minLength: 1, maxLength: 60 }), (values) => {
         const histogram = createHistogram();
@@ -158,7 +158,7 @@ describe('the page', () => {
 });
 
 describe('remote write', () => {
-  it('writes protobuf as its documentation shows it', () => {
+  it('encodes protobuf as in its documentation', () => {
     const writer = createProtobufWriter();
     writer.varint(1, 150);
     writer.text(2, 'testing');
@@ -167,7 +167,7 @@ describe('remote write', () => {
     expect(Buffer.from(writer.finish()).toString('hex')).toBe('089601' + '120774657374696e67' + '19000000000000f03f' + '0880d095ffbc31');
   });
 
-  it('reads a block that others wrote, and writes blocks that can be read', () => {
+  it('reads a reference Snappy block, and writes readable blocks', () => {
     const words = 'Wikipedia is a free, web-based, collaborative, multilingual encyclo';
     const known = Uint8Array.from([0x49, 0xf0, 0x42, ...Buffer.from(words), 0x09, 0x3f]);
     expect(new TextDecoder().decode(readSnappy(known))).toBe(`${words}pedia `);
@@ -187,7 +187,7 @@ describe('remote write', () => {
     );
   });
 
-  it('has sorted labels, the same figures as the page, and an end of each series', () => {
+  it('has sorted labels, the same values as the exposition format, and a stale marker for each series', () => {
     const snapshot = snapshotOf(WINDOWS);
     const series = remoteWriteBodies(snapshot, true).flatMap(readWriteRequest);
     for (const { names, samples } of series) {
@@ -215,7 +215,7 @@ describe('remote write', () => {
 });
 
 describe('OTLP', () => {
-  it('has 64-bit integers as text, cumulative sums and explicit buckets that add up', () => {
+  it('has 64-bit integers as strings, cumulative sums and explicit buckets that add up', () => {
     const request = JSON.parse(JSON.stringify(otlpMetrics(snapshotOf(WINDOWS)))) as {
       resourceMetrics: [
         { resource: { attributes: { key: string; value: object }[] }; scopeMetrics: [{ metrics: Record<string, never>[] }] },
@@ -242,7 +242,7 @@ describe('OTLP', () => {
     expect(point.bucketCounts.reduce((sum, each) => sum + Number(each), 0)).toBe(5);
   });
 
-  it('notices what a receiver did not take', () => {
+  it('detects data points that the receiver rejected', () => {
     expect(otlpRejection('{"partialSuccess":{"rejectedDataPoints":"3","errorMessage":"too old"}}')).toEqual({ points: 3, why: 'too old' });
     for (const answer of ['', '{}', 'null', '<html>', '{"partialSuccess":{}}']) expect(otlpRejection(answer)).toBeNull();
   });

@@ -1,4 +1,4 @@
-// What all metric sources share: the choice of them, the bounds of a reading, and what a run folder keeps.
+// Tests the code that all metric sources share: source selection, limits on the data, and storage in the run folder.
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,38 +10,38 @@ import { pulledSources, scratchFolder } from '../support/source-lab.ts';
 
 it.each([
   ['promethus=x', 'did you mean prometheus?'],
-  ['prometheus', 'not said where'],
+  ['prometheus', 'no address is given'],
   ['prometheus=prom.example:9090', 'must begin with http'],
-  ['prometheus=http://me:hush@prom.example', 'secrets come from the environment'],
-  ['http://me:hush@prom.example', 'write NAME=FROM'],
+  ['prometheus=http://me:hush@prom.example', 'pass secrets in environment variables'],
+  ['http://me:hush@prom.example', 'use NAME=FROM'],
   ['sensu=http://sensu.example', 'SENSU_API_KEY is not set'],
   ['newrelic=hush', 'must be a number'],
-])('--source %s is refused without being repeated', (flag, words) => {
+])('--source %s is rejected without echoing secrets', (flag, words) => {
   const said = JSON.stringify(chooseSources([entryOfFlag(flag)], pulledSources, () => undefined));
   expect(said).toContain(words);
   expect(said).not.toContain('hush');
 });
 
 it.each([
-  ['', 'its top'],
-  ['sources: [hush', 'no YAML at line 1'],
+  ['', 'top level'],
+  ['sources: [hush', 'not valid YAML at line 1'],
   ['sources: *hush', 'aliases'],
   ['sources: [{source: sensu, key: hush}]', 'Unrecognized key'],
   ['sources: [{source: sensu, timeout: soon}]', 'timeout: must be a duration'],
-])('the file "%s" is refused', (text, words) => {
+])('the file "%s" is rejected', (text, words) => {
   const said = JSON.stringify(entriesOfFile(text, 'sources.yaml'));
   expect(said).toContain(words);
   expect(said).not.toContain('hush');
 });
 
-it("the manual's file is taken", () => {
+it('accepts the example file from the manual', () => {
   const manual = readFileSync(new URL('../../docs/monitoring-sources.md', import.meta.url), 'utf8');
   const entries = entriesOfFile(/```yaml\n(.*?)```/s.exec(manual)![1]!, 'sources.yaml');
   const chosen = entries.ok ? chooseSources(entries.value, pulledSources, (name) => (name.endsWith('KEY') ? 'set' : undefined)) : entries;
   expect(chosen).toMatchObject({ value: [{ timeoutMs: 120_000 }, { settings: { from: '1234567' } }, { clockAheadMs: -90_000 }] });
 });
 
-it('a long line keeps its spike, its dip and its hole', () => {
+it('downsampling a long series keeps its spike, dip and gap', () => {
   const findings = beginReading('any', { fromMs: 0, toMs: 10_000_000 });
   const add = findings.line({ name: 'load', tags: {}, unit: 'count' });
   for (let second = 0; second < 10_000; second++)
@@ -53,15 +53,15 @@ it('a long line keeps its spike, its dip and its hole', () => {
   expect(missing).toEqual([{ text: 'no samples of load', fromMs: 5_000_000, toMs: 6_000_000 }]);
 });
 
-it('of many lines the highest stay, and no secret in their tags', () => {
+it('keeps the highest of many series, and masks secrets in their tags', () => {
   const findings = beginReading('any', { fromMs: 0, toMs: 1000 }, ['hush']);
   for (let host = 1; host <= 50; host++) findings.line({ name: 'load', tags: { url: `${host}?hush` }, unit: 'count' })(0, host);
   const { series, missing } = findings.end();
   expect(series.at(-1)?.tags).toEqual({ url: '39?[secret]' });
-  expect(missing[0]?.text).toContain('12 of 50 lines');
+  expect(missing[0]?.text).toContain('12 of 50 series');
 });
 
-it('a run folder remembers what the source has forgotten', () => {
+it('the run folder keeps data that the source no longer has', () => {
   const folder = scratchFolder();
   const pulled = (question: string, ...values: number[]): Pulled => ({
     question,
@@ -72,6 +72,6 @@ it('a run folder remembers what the source has forgotten', () => {
   expect([shown(pulled('b', 3)), shown()]).toEqual([[3], [3]]);
   expect(withKept(folder, 'another', [])).toMatchObject([{ source: KEPT_FILE, series: [] }]);
   writeFileSync(join(folder, KEPT_FILE), '{"sourcesVersion":1');
-  expect(withKept(folder, 'run', [])[0]?.missing[0]?.text).toContain('damaged');
-  expect(withKept(join(folder, 'gone'), 'run', [pulled('a', 1)])[1]?.missing[0]?.text).toContain('could not be kept');
+  expect(withKept(folder, 'run', [])[0]?.missing[0]?.text).toContain('corrupt');
+  expect(withKept(join(folder, 'gone'), 'run', [pulled('a', 1)])[1]?.missing[0]?.text).toContain('could not be saved');
 });

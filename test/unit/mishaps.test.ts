@@ -14,10 +14,10 @@ const window = (number: number, durationMs: number, health: Partial<GeneratorHea
   health: { ...HEALTH, ...health },
 });
 
-it('are events of the report, once each, with their time, and as long as they lasted', () => {
+it('reports each generator incident once, with its time and duration', () => {
   const mishaps: Mishap[] = [];
   noteMishaps(mishaps, 'a', window(1, 1000, { loopDelayMsMax: 900 }));
-  // What the workers say of the same pause comes a window later.
+  // The workers report the same pause in a later window.
   noteMishaps(mishaps, 'a', window(7, 1000, { loopDelayMsMax: 4100 }));
   noteMishaps(mishaps, 'a', window(2, 5000, { loopDelayMsMax: 4000 }));
   noteMishaps(mishaps, 'b', window(3, 1000, { tainted: [LOST_PART.worker] }));

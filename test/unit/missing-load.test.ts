@@ -1,5 +1,5 @@
-// Load that no node ran, as the report finds it in the windows: how much, how long, and that nothing is missed which was
-// only told a little late.
+// Tests how the report detects planned load that no node ran: its amount and duration, without counting load that was
+// only reported slightly late.
 
 import { expect, it } from 'vitest';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';
@@ -13,7 +13,7 @@ const T0_MS = 1_000_400;
 const SECONDS = 30;
 const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 
-/** `ownedAt`: what nodes own in a second of the run; each tells it in a window that begins at a moment of its own. */
+/** `ownedAt` returns the load that each node owns in a second. The windows of the nodes start at different offsets. */
 function missingIn(planned: (second: number) => number, ownedAt: (second: number) => readonly number[]) {
   const aggregate = createAggregate({ isWinner: () => true });
   for (let second = -1; second <= SECONDS; second++) {
@@ -30,14 +30,14 @@ function missingIn(planned: (second: number) => number, ownedAt: (second: number
 }
 const isOn = (second: number): boolean => second >= 0 && second < SECONDS;
 
-it('is none when two nodes share the load, also in ramps and steps', () => {
+it('is zero when two nodes share the load, also during ramps and steps', () => {
   const ramp = (second: number): number => (isOn(second) ? Math.min(20, second * 4, (SECONDS - second) * 4) : 0);
   expect(missingIn(ramp, (second) => [ramp(second) / 2, ramp(second) / 2])).toBeUndefined();
   const step = (second: number): number => (isOn(second) ? (second < 15 ? 4 : 40) : 0);
   expect(missingIn(step, (second) => [step(second - 1) / 2, step(second) / 2])).toBeUndefined();
 });
 
-it('is what a lost node had, until others took it over', () => {
+it('is the load of a lost node until others take it over', () => {
   const share = (second: number): number[] => (isOn(second) ? (second < 10 ? [10, 10] : second < 16 ? [10] : [20]) : [0]);
   const found = missingIn((second) => (isOn(second) ? 20 : 0), share);
   expect(found).toMatchObject({ endpoints: 10 });
@@ -46,7 +46,7 @@ it('is what a lost node had, until others took it over', () => {
   expect(Math.abs((found?.share ?? 0) - 0.1)).toBeLessThan(0.01);
 });
 
-it('is none in the gaps that a step of a clock leaves between windows', () => {
+it('is zero in the gaps that a clock step leaves between windows', () => {
   const active = Array.from({ length: SECONDS + 1 }, () => 900);
   const aggregate = createAggregate({ isWinner: () => true });
   const load = [{ group: 'g', owned: 900, active: 900, started: 0, finished: 0, failed: 0, claims: [] }];
@@ -58,7 +58,7 @@ it('is none in the gaps that a step of a clock leaves between windows', () => {
   expect(missingLoad(aggregate, { t0SwarmMs: T0_MS, endSwarmMs: T0_MS + SECONDS * 1000, plannedCurve }).size).toBe(0);
 });
 
-it('is a share of what could be judged: a short group has much at its edges', () => {
+it('is a fraction of the evaluated time, which excludes the edges of a short group', () => {
   const short = (second: number): number => (second >= 0 && second < 12 ? 12 : 0);
   const third = missingIn(short, (second) => (short(second) === 0 ? [0] : second < 6 ? [6, 6] : [8]));
   expect(Math.abs((third?.share ?? 0) - 1 / 6)).toBeLessThan(0.03);

@@ -1,4 +1,4 @@
-// What is asked about machines that were rented and do not come, and the command that shows what they say.
+// Tests the diagnosis for launched instances that do not join, and the commands that show their console output.
 
 import { afterEach, expect, it, vi } from 'vitest';
 import type { BundleServer } from '../../bootstrap/bundle-server.ts';
@@ -11,15 +11,23 @@ const bundle = { served: 0, blocks: 0, bytes: 0, refused: 0, asked: 0, fetched: 
 const arrivals: Arrivals = { wanted: 3, joined: 0, bundle, host: 'load.example.org', bundlePort: 4002, meshPort: 4001 };
 
 it.each<[string, Partial<Arrivals>, string | null]>([
-  ['nobody asked for the program', {}, 'none of 3 machines has fetched the program: is TCP port 4002 open at load.example.org?'],
-  ['one that asks is one machine', { wanted: 1 }, 'none of 1 machine has fetched the program: is TCP port 4002 open at load.example.org?'],
-  ['some ask and none has it', { bundle: { ...bundle, asked: 9 } }, 'none of 3 machines has the whole program yet'],
   [
-    'they have it and do not join',
-    { bundle: { ...bundle, asked: 90, fetched: 2 } },
-    '2 of 3 machines fetched the program, and none joined: is TCP port 4001 open at load.example.org?',
+    'no instance requested the program',
+    {},
+    'none of 3 instances has downloaded the program: check that TCP port 4002 is open at load.example.org',
   ],
-  ['some joined', { joined: 1, bundle: { ...bundle, asked: 90, fetched: 5 } }, '1 of 3 machines joined, and 3 fetched the program'],
+  [
+    'a single instance',
+    { wanted: 1 },
+    'none of 1 instance has downloaded the program: check that TCP port 4002 is open at load.example.org',
+  ],
+  ['downloads have started, but none is complete', { bundle: { ...bundle, asked: 9 } }, 'none of 3 instances has the whole program yet'],
+  [
+    'instances have the program but do not join',
+    { bundle: { ...bundle, asked: 90, fetched: 2 } },
+    '2 of 3 instances downloaded the program, but none joined: check that TCP port 4001 is open at load.example.org',
+  ],
+  ['some joined', { joined: 1, bundle: { ...bundle, asked: 90, fetched: 5 } }, '1 of 3 instances joined, and 3 downloaded the program'],
   ['all joined', { joined: 3 }, null],
 ])('%s', (_title, changes, question) => {
   const asked = questionOf({ ...arrivals, ...changes });
@@ -27,7 +35,7 @@ it.each<[string, Partial<Arrivals>, string | null]>([
   else expect(asked).toContain(question);
 });
 
-it('one machine of each vendor is enough to look at, with its own tool', () => {
+it("suggests one instance per provider, with the provider's own tool", () => {
   const machine = { region: 'eu-central-1', zone: null };
   expect(
     consoleCommands([
@@ -46,7 +54,7 @@ it('one machine of each vendor is enough to look at, with its own tool', () => {
 
 afterEach(() => vi.useRealTimers());
 
-it('asks while there are still machines to look at, and again at the end, but not who gave up at once', () => {
+it('reports while the instances still exist and again at the end, but not after an early abort', () => {
   vi.useFakeTimers();
   const status = { phase: 'forming', node: 'seed', nodes: [{ node: 'seed', state: 'candidate' }] };
   const watched = () =>
@@ -58,7 +66,7 @@ it('asks while there are still machines to look at, and again at the end, but no
       host: 'h',
       meshPort: 4001,
     });
-  const lines = ['none of 1 machine has fetched the program: is TCP port 4002 open at h?', '  openstack console log show 7f'];
+  const lines = ['none of 1 instance has downloaded the program: check that TCP port 4002 is open at h', '  openstack console log show 7f'];
   const said: string[] = [];
   const patient = watched();
   patient.watch((text) => said.push(text));

@@ -1,4 +1,4 @@
-// EC2's network allowance counters, read from a stand-in for sysfs and ethtool, and the taint that follows from them.
+// Tests EC2's network allowance counters, read from a mock sysfs and ethtool, and the resulting taint.
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +19,7 @@ const statistics = (bandwidthIn: number, conntrack: number): string => `NIC stat
      queue_0_tx_cnt: ${1000 + bandwidthIn}
 `;
 
-/** The stand-in prints one of `readings` per call, and fails for null and after the last one. */
+/** The mock ethtool prints one of `readings` per call, and fails for null and after the last one. */
 function machineWith(driver: string, readings: readonly (string | null)[]) {
   const folder = mkdtempSync(join(tmpdir(), 'quilt-ena-'));
   const interfacesFolder = join(folder, 'net');
@@ -40,7 +40,7 @@ function machineWith(driver: string, readings: readonly (string | null)[]) {
 }
 
 it('taints one window for each reading in which a counter grew', async () => {
-  // The counters start above zero, one reading fails, and a reset of the driver sets them back.
+  // The counters start above zero, one reading fails, and a driver reset clears them.
   const readings = [statistics(90, 0), statistics(90, 0), statistics(95, 0), null, statistics(95, 3), statistics(0, 0)];
   const { allowances, calls } = machineWith('ena', readings);
   const health = createHealthMonitor(0, { watchesLoop: false, cores: 2, allowances });

@@ -1,5 +1,5 @@
-// What somebody reads in their first minutes and would misunderstand: a board that judges before there is load, a service
-// that cuts every connection because it speaks TLS, or refuses it because it wants Socket.IO, and a body without a method.
+// Tests messages that new users see first: thresholds before there is load, a service that resets connections because
+// it expects TLS or rejects them because it expects Socket.IO, and a body without a method.
 
 import { expect, it } from 'vitest';
 
@@ -10,7 +10,7 @@ import { loadEndpointTypes } from '../../node/runtime/registry.ts';
 import { parseScenario } from '../../scenarios/parse.ts';
 import { sampleAggregate, sampleBoardFacts } from '../support/sample-run.ts';
 
-it('no threshold is broken while the swarm forms', () => {
+it('no threshold is shown as failed while the swarm forms', () => {
   const counted = { selector: 'http_reqs', expression: 'rate>10', unit: 'count', observed: 0, limit: 10, abortOnFail: false } as const;
   const thresholds: ThresholdResult[] = [{ ...counted, state: 'fail' }];
   const troublesIn = (phase: 'forming' | 'claiming' | 'running') =>
@@ -19,11 +19,11 @@ it('no threshold is broken while the swarm forms', () => {
   expect(troublesIn('running')).toHaveLength(1);
 });
 
-it('who cuts every connection may speak TLS', () => {
+it('a service that resets every connection gets a hint about TLS', () => {
   expect(troubleOf({ cause: 'reset', example: 'GET / at shop:443: read ECONNRESET' }).deadRemedy).toContain('https://');
 });
 
-it('who wants more than a WebSocket may be a Socket.IO server', () => {
+it('a rejected WebSocket handshake gets a hint about Socket.IO', () => {
   const { text, remedy } = troubleOf({ cause: 'status-400', example: 'the upgrade was answered with 400' });
   expect([text, remedy]).toEqual([
     'the WebSocket handshake returned 400',
@@ -36,11 +36,11 @@ it.each([
   ['status-404', 'offer answered 404 404 page not found', '/NAME/whep'],
   ['dtls-closed', '', 'when the publisher leaves'],
   ['restart-refused', '', 'ice.restartEvery'],
-])('%s of a media server has a remedy', (cause, example, remedy) => {
+])('%s from a media server has a hint', (cause, example, remedy) => {
   expect(troubleOf({ cause, example }).remedy).toContain(remedy);
 });
 
-it('a request with a body and no method is the GET that it always was, and is told', async () => {
+it('a request with a body and no method is sent as a GET, with a warning', async () => {
   const text = `name: a
 groups:
   people:
@@ -61,7 +61,7 @@ groups:
     {
       line: 12,
       key: 'groups.people.behavior.requests[1].requests[0]',
-      message: 'has a body and no method: it is sent as a GET',
+      message: 'has a body but no method, so it is sent as a GET',
       hint: expect.stringContaining('method: POST'),
     },
   ]);
@@ -71,6 +71,6 @@ it('a think time without a unit gets the same hint as any other duration', async
   const behavior = "{ think: 1, requests: [{ url: 'http://127.0.0.1:1/' }] }";
   const text = `name: a\ngroups: { g: { type: http, load: { endpoints: 1, shape: [{ step: 100%, for: 1s }] }, behavior: ${behavior} } }`;
   expect(parseScenario(text, 'a.yaml', { endpointTypes: [...(await loadEndpointTypes()).values()] })).toMatchObject({
-    problems: [{ key: 'groups.g.behavior.think', message: 'must be a duration, not 1', hint: 'with its unit: 1s' }],
+    problems: [{ key: 'groups.g.behavior.think', message: 'must be a duration, not 1', hint: 'add a unit: 1s' }],
   });
 });

@@ -1,6 +1,6 @@
-// A node's end with its artifacts, on a clock moved by hand: a store that hangs or refuses keeps nobody longer than it
-// may, the survey waits for those who are still at work and for nobody else, only evidence is taken, and the summary
-// says in words what is missing.
+// Tests a node's artifact upload at shutdown with a fake clock: a hanging or rejecting store delays the exit only up to
+// a limit, the survey waits only for nodes that are still uploading, only artifacts are uploaded, and the summary
+// reports what is missing.
 
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -31,7 +31,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-/** As for the seed of `run`: the report around the data folder. */
+/** Uses the layout of the seed of `run`, whose data folder is inside the run folder. */
 function nodeOf(self: string): NodeArtifacts {
   const dataFolder = join(root, 'run', 'nodes', self);
   mkdirSync(dataFolder, { recursive: true });
@@ -39,15 +39,12 @@ function nodeOf(self: string): NodeArtifacts {
   const choice = { store, everyMs: 3_600_000, random: () => 0.5 };
   const init = { artifacts: choice, config: { self }, dataFolder, runFolder: { path: join(root, 'run') }, clock, log };
   const node = createNodeArtifacts(init, (_level, text) => notes.push(text));
-  if (node === null) throw new Error('there is a store');
+  if (node === null) throw new Error('expected an artifact store');
   node.start('run');
   return node;
 }
 
-/**
- * Moves the clock while `promise` is waited for; answers what it gives, and fails when it takes longer than `msMax` of
- * that clock.
- */
+/** Advances the clock while awaiting `promise`, and fails if that takes longer than `msMax` of fake time. */
 async function within<T>(promise: Promise<T>, msMax: number): Promise<T> {
   let isDone = false;
   const ended = promise.finally(() => {
@@ -56,10 +53,10 @@ async function within<T>(promise: Promise<T>, msMax: number): Promise<T> {
   const stopMs = clock.nowMs() + msMax;
   while (!isDone && clock.nowMs() < stopMs) {
     await clock.advance(500);
-    // Files are written meanwhile.
+    // Let real file I/O proceed.
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
-  // Work that has begun on the real disk may still end.
+  // Real disk I/O that has started may still need to finish.
   await until(`it ends within ${msMax} ms`, () => isDone, 2_000);
   return ended;
 }
@@ -72,8 +69,8 @@ const summaryWith = (...nodes: [name: string, state: 'finished' | 'lost'][]): Su
 };
 const gapsOf = (artifacts: ArtifactsSummary | null): string[] => (artifacts?.gaps ?? []).map(({ kind, name }) => `${kind} ${name}`);
 
-describe('a node at its end', { timeout: 30_000 }, () => {
-  it('does not wait longer than it may for a store that hangs, and seconds when it is told to hurry', async () => {
+describe('a node at shutdown', { timeout: 30_000 }, () => {
+  it('waits a limited time for a hanging store, and only seconds when hurried', async () => {
     store = {
       ...store,
       putFile: (key, _path, { signal }) =>
@@ -82,9 +79,9 @@ describe('a node at its end', { timeout: 30_000 }, () => {
     const patient = nodeOf('patient');
     expect(patient.waitingFor()).toBeNull();
     const finishing = patient.finish();
-    await until('it says so', () => patient.waitingFor()?.includes('1 file(s)') === true);
+    await until('it reports the pending file', () => patient.waitingFor()?.includes('1 file(s)') === true);
     await within(finishing, UPLOAD_MS_MAX + 60_000);
-    expect(notes.join()).toContain('could not be sent');
+    expect(notes.join()).toContain('could not be uploaded');
     const hasty = nodeOf('hasty');
     expect(hasty.msMax()).toBeGreaterThan(UPLOAD_MS_MAX);
     hasty.hurry();
@@ -92,13 +89,13 @@ describe('a node at its end', { timeout: 30_000 }, () => {
     await within(hasty.finish(), 5_000);
   });
 
-  it('does not stay for a store that refuses it', async () => {
+  it('does not wait for a store that denies access', async () => {
     store = { ...store, putFile: async (key) => refused('denied', key, 'ask somebody') };
     await within(nodeOf('stranger').finish(), 30_000);
     expect(notes.filter((note) => note.includes('ask somebody'))).toHaveLength(1);
   });
 
-  it('takes evidence, of its own, and nothing that could be a secret', async () => {
+  it('uploads only its own artifacts, and no possible secrets', async () => {
     const data = join(root, 'run', 'nodes', 'seed');
     const files = ['run/facts.json', 'run/ticket', 'run/operator.key', 'run/nodes/other/node.log', 'run/dist/package.json'];
     const inData = ['work/sim.log', 'store/000003.log', 'bundles/x/rows.csv', 'node.key'];
@@ -114,7 +111,7 @@ describe('a node at its end', { timeout: 30_000 }, () => {
 });
 
 describe('the survey', { timeout: 30_000 }, () => {
-  it('waits for those who are at work, not for the lost, and not for those who went without a word', async () => {
+  it('waits for nodes that are still uploading, but not for lost or disconnected ones', async () => {
     const seed = nodeOf('seed');
     const slow = nodeOf('slow');
     const dumb = nodeOf('dumb');
@@ -125,9 +122,9 @@ describe('the survey', { timeout: 30_000 }, () => {
       isOver = true;
     });
     const untilMs = clock.nowMs() + 60_000;
-    await until('a minute has passed, and only the one at work is waited for', async () => {
+    await until('a minute has passed, and only the uploading node is awaited', async () => {
       await clock.advance(500);
-      return clock.nowMs() > untilMs && seed.waitingFor() === '1 other node still sends evidence';
+      return clock.nowMs() > untilMs && seed.waitingFor() === '1 other node is still uploading artifacts';
     });
     expect(isOver).toBe(false);
     await within(slow.finish(), 5_000);
@@ -138,14 +135,14 @@ describe('the survey', { timeout: 30_000 }, () => {
     expect(readdirSync(join(root, 'store', 'run', 'dumb'))).toContain(LIST_NAME);
   });
 
-  it('does not wait at all when everybody else is lost', async () => {
+  it('does not wait if all other nodes are lost', async () => {
     const seed = nodeOf('seed');
     await within(seed.finish(), 5_000);
     const summary = summaryWith(['seed', 'finished'], ['lost', 'lost']);
     expect(gapsOf(await within(seed.survey({ summary, peers: () => ['lost'], isAuthor: true }), 5_000))).toEqual(['no-list lost-name']);
   });
 
-  it('tells when it cannot look', async () => {
+  it('reports when it cannot list the store', async () => {
     const seed = nodeOf('seed');
     await within(seed.finish(), 5_000);
     store.list = async () => refused('denied', 'no entry', 'ask somebody');
@@ -166,7 +163,7 @@ describe('a summary with artifacts', () => {
     expect(withArtifacts(summary, whole).verdict).toEqual(summary.verdict);
   });
 
-  it('names what is missing, once, and keeps the verdict', () => {
+  it('lists missing artifacts once, and keeps the verdict', () => {
     const gaps = Array.from({ length: 8 }, (_, index) => gap(`n${index}`));
     const twice = withArtifacts(withArtifacts(summary, whole), { ...whole, gaps, gapsLeftOut: 2 });
     const again = withArtifacts(twice, { ...whole, gaps, gapsLeftOut: 2 });
@@ -177,7 +174,7 @@ describe('a summary with artifacts', () => {
     expect(shown({ ...whole, gaps, gapsLeftOut: 2 })).toContain("… 4 more in the store's artifacts.json");
   });
 
-  it('says that it is unknown when nobody could look', () => {
+  it('reports that the artifacts are unverified if the store could not be listed', () => {
     expect(shown({ ...whole, problem: 'no entry' })).toContain('the artifacts in dir:/x could not be verified: no entry');
   });
 });

@@ -1,5 +1,5 @@
-// What lasted, from notes: the sentences of a node's core as bands, thresholds that are broken and met again, and one
-// list of what several nodes noted.
+// Tests the time bands derived from notes: core reports, threshold breaches and recoveries, and the console's merged
+// event log.
 
 import { describe, expect, it } from 'vitest';
 import type { Report } from '../../node/core/events.ts';
@@ -11,7 +11,7 @@ import { createEventLog } from '../../tools/console/server/event-log.ts';
 
 const all = new Set<NoteKind>(['election', 'loss', 'move', 'scale', 'threshold', 'fault', 'leave']);
 
-/** Bands of what the core reported at these moments. */
+/** Returns the bands for core reports at these times. */
 function bands(reports: readonly (readonly [atMs: number, report: Report])[]): unknown[] {
   const rows = reports.map(([atMs, report]) => ({ atMs, ...noteOf(report, (node) => node, 'self') }));
   return bandsOf(rows, all).map(({ kind, fromMs, toMs }) => [kind, fromMs, toMs]);
@@ -22,7 +22,7 @@ const moved = (from: string, to: string, isFirst: boolean): Report => ({ event: 
 const takenOver = (lost: readonly string[]): Report => ({ event: 'taken-over', handover: 1, shards: 2, lost, tookMs: 1000 });
 
 describe('notes of the core', () => {
-  it('make a loss a band from the last word to when the load is taken over, and the handover one of its own', () => {
+  it('make a loss a band from the last message until the takeover, and the handover a separate band', () => {
     const reports = [
       [10_000, down('a', 2)],
       [10_000, moved('a', 'b', true)],
@@ -35,7 +35,7 @@ describe('notes of the core', () => {
     ]);
   });
 
-  it('leave a loss open while nobody has its load, until the node is back', () => {
+  it('leave a loss open until its load is taken over or the node returns', () => {
     expect(bands([[10_000, down('a', 2)]])).toEqual([['loss', 3000, null]]);
     expect(
       bands([
@@ -46,7 +46,7 @@ describe('notes of the core', () => {
     expect(bands([[10_000, down('a', 0)]]), 'nothing to take over').toEqual([['loss', 3000, 10_000]]);
   });
 
-  it('end no loss with the handover of a node that left', () => {
+  it('do not end a loss with the handover of a node that left', () => {
     const reports = [
       [10_000, moved('a', 'b', true)],
       [11_000, takenOver(['a'])],
@@ -54,7 +54,7 @@ describe('notes of the core', () => {
     expect(bands(reports)).toEqual([['move', 10_000, 11_000]]);
   });
 
-  it('make an election a band from the silence, and a first one a moment', () => {
+  it('make an election a band from the start of the silence, and the first election an instant', () => {
     const coordinator: Report = { event: 'coordinator', node: 'a', term: 1 };
     const silent: Report = { event: 'coordinator-silent', node: 'a', silentMs: 2500 };
     const rounds = [
@@ -71,7 +71,7 @@ describe('notes of the core', () => {
     ]);
   });
 
-  it('make a scaled load a band until it is as planned, one after the other', () => {
+  it('make each scale factor a band, until the load is back to plan', () => {
     const scaled = (group: string, factor: number): Report => ({ event: 'scaled', group, factor, fromMs: 0, agoMs: 500 });
     const orders = [
       [1000, scaled('callers', 2)],
@@ -84,7 +84,7 @@ describe('notes of the core', () => {
     ]);
   });
 
-  it('draw only the kinds that are asked for', () => {
+  it('include only the requested kinds', () => {
     const rows = [{ atMs: 1, ...noteOf(down('a', 0), (node) => node, 'self') }];
     expect(bandsOf(rows, new Set(['election']))).toEqual([]);
   });
@@ -101,7 +101,7 @@ describe('thresholds', () => {
     state,
   });
 
-  it('are broken at once, and met again when they held for five seconds', () => {
+  it('are breached immediately, and met again after holding for five seconds', () => {
     const breaches = createBreaches();
     const states = ['no-samples', 'pass', 'fail', 'pass', 'fail', 'pass', 'pass', 'pass', 'pass', 'pass', 'pass', 'pass'] as const;
     const notes = states.flatMap((state, second) =>
@@ -112,10 +112,10 @@ describe('thresholds', () => {
       'threshold met again: m p(95)<200, measured 150 ms',
     ]);
     expect(bandsOf(notes, all).map(({ fromMs, toMs }) => [fromMs, toMs])).toEqual([[2000, 5000]]);
-    expect(noteEnd(notes, [result('pass')]), 'told already').toEqual([]);
+    expect(noteEnd(notes, [result('pass')]), 'already reported').toEqual([]);
   });
 
-  it('are met in the end where that came too late to be told', () => {
+  it('are reported as met at the end if they recovered too late for an event', () => {
     const notes = noteBreaches(createBreaches(), [result('fail')], 0);
     expect(noteEnd(notes, [result('fail')])).toEqual([]);
     const ended = noteEnd(notes, [result('pass')]);
@@ -125,7 +125,7 @@ describe('thresholds', () => {
   });
 });
 
-it('what a lost coordinator told as broken ends with what its successor finds', () => {
+it("a breach reported by a lost coordinator ends with its successor's evaluation", () => {
   const threshold = (selector: string, state: ThresholdResult['state']): ThresholdResult => ({
     selector,
     expression: 'p(95)<200',
@@ -156,7 +156,7 @@ describe('the event log of the console', () => {
   });
   const texts = (log: ReturnType<typeof createEventLog>, from = 0): string[] => log.rows(0, from).map(({ text }) => text);
 
-  it('has each note once, however often it is heard, and tells what is new', () => {
+  it('stores each note once, and returns the new ones', () => {
     const log = createEventLog();
     log.take('a', [note(1, 10, 'one'), note(2, 20, 'two')]);
     const { count, version } = log;
@@ -166,7 +166,7 @@ describe('the event log of the console', () => {
     expect(log.version).toBe(version);
   });
 
-  it('says that it is another list when older notes come in between', () => {
+  it('changes its version when older notes are inserted', () => {
     const log = createEventLog();
     log.take('a', [note(3, 30, 'three')]);
     const { version } = log;
@@ -175,7 +175,7 @@ describe('the event log of the console', () => {
     expect(log.version).not.toBe(version);
   });
 
-  it('keeps what a lost coordinator noted, and goes on with its successor, without telling the same twice', () => {
+  it("keeps a lost coordinator's notes and continues with its successor's, without duplicates", () => {
     const log = createEventLog();
     log.take('a', [note(1, 10_000, 'joined'), note(2, 60_000, 'threshold not met')]);
     log.take('b', [note(1, 10_001, 'joined'), note(2, 60_003, 'threshold not met'), note(3, 66_000, 'b is coordinator')]);

@@ -1,5 +1,5 @@
-// ${...}: what is put in before validation, what stays for the participant, and that values are never read as templates
-// themselves.
+// Tests ${...} references: which are substituted before validation, which remain for the endpoint, and that values are
+// never expanded as templates.
 
 import { describe, expect, it } from 'vitest';
 import { malformedReference, meetingValues, nameHint, namesIn, putIn, valuesFor } from '../../node/plan/substitute.ts';
@@ -25,7 +25,7 @@ describe('putIn', () => {
   ])('%s', (text, expected) => {
     expect(putIn(text, known)).toBe(expected);
   });
-  it('escapes what a value brings along, so that it renders as it was passed', () => {
+  it('escapes references inside a value, so that it renders literally', () => {
     const put = String(putIn('x ${vars.odd}', known));
     expect(compileTemplate(put).render({ 'meeting.id': 'secret' })).toBe('x ${meeting.id}');
   });
@@ -71,7 +71,7 @@ describe('valuesFor', () => {
   );
   const life = { groupIndex: 0, endpointIndex: 1, lifeIndex: 2, meetingIndex: 3, dataRow: 1, startMs: 0, stopMs: 1 };
 
-  it('knows variables, targets, endpoint, group, meeting and data, all flat', () => {
+  it('provides variables, targets, endpoint, group, meeting and data as flat keys', () => {
     expect(valuesFor(life, scenario, { meeting: 3, values: { id: 'm-3' } })).toEqual({
       'vars.a': '1',
       'targets.api': 'http://h:1',
@@ -85,11 +85,11 @@ describe('valuesFor', () => {
       'data.password': 'y',
     });
   });
-  it('leaves out what a life does not have', () => {
+  it('omits the meeting and data of a session that has none', () => {
     const values = valuesFor({ ...life, meetingIndex: -1, dataRow: -1 }, scenario, null);
     expect(Object.keys(values).filter((name) => /^(meeting|data)\./.test(name))).toEqual([]);
   });
-  it('provisioning knows the meeting by its index only, teardown what was saved', () => {
+  it('provides only the meeting index to provisioning, and the saved values to teardown', () => {
     expect(meetingValues(scenario, 4, null)).toMatchObject({ 'meeting.index': '4', 'vars.a': '1' });
     expect(meetingValues(scenario, 4, { meeting: 4, values: { id: 'x' } })['meeting.id']).toBe('x');
   });

@@ -1,4 +1,4 @@
-// Tests when an observer takes the report of a surviving voter for the end of the run.
+// Tests when an observer accepts the report of a surviving voter as the end of the run.
 
 import { expect, it } from 'vitest';
 import type { ControlAnswer } from '../../node/runtime/control.ts';
@@ -8,7 +8,7 @@ import { createHandClock } from '../support/hand-clock.ts';
 const reportOf = (windows: number): ControlAnswer => ({ ok: true, value: { summary: { nodes: [{ windows }] } } });
 const NO_REPORT: ControlAnswer = { ok: false, code: 'QUILT_NO_REPORT', message: 'there is no report yet' };
 
-/** Of the voters a, b and c, those without an answer are unreachable. */
+/** Starts a search among the voters a, b and c. Those without a response are unreachable. */
 function searching(answers: Record<string, ControlAnswer | null>, orphanMs: number) {
   const clock = createHandClock();
   const chain = { phase: 'running', voters: new Set(['a', 'b', 'c']) };
@@ -33,7 +33,7 @@ it('takes the most complete report once every reachable voter has one', async ()
   expect(results).toEqual(['b']);
 });
 
-it('asks unreachable voters again, because the network may have returned only in time for the voter that gave up', async () => {
+it('retries unreachable voters, because the network may have recovered only in time for the voter that gave up', async () => {
   let askedCount = 0;
   const answers = {
     a: reportOf(5),

@@ -1,4 +1,4 @@
-// The values that --min-nodes and --coordinator-timeout accept and refuse.
+// Tests the values that --min-nodes and --coordinator-timeout accept and reject.
 
 import { expect, test } from 'vitest';
 import { coordinatorTimeoutArgument, minNodesArgument, resolveMinNodes } from '../../node/commands/parts/swarm-options.ts';
@@ -17,12 +17,12 @@ test('--min-nodes is a count, or a percentage of the expected nodes that is roun
   expect(resolveMinNodes(undefined, 7)).toEqual({ ok: true, value: 7 });
 });
 
-test('--min-nodes refuses values that are neither a count nor a percentage', () => {
+test('--min-nodes rejects values that are neither a count nor a percentage', () => {
   for (const text of ['', '0', '-1', '0.95', '1e3', '0%', '101%', '%', 'most'])
     expect(() => minNodesArgument(text), text).toThrow(/such as 650, or a percentage/);
 });
 
-test('--min-nodes above the expected number is refused', () => {
+test('--min-nodes above the expected number is rejected', () => {
   const problem = { code: 'QUILT_MIN_NODES', message: '--min-nodes is 701, but the swarm expects only 700 nodes' };
   expect(resolveMinNodes({ count: 701 }, 700)).toMatchObject({ ok: false, problems: [problem] });
 });

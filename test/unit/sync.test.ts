@@ -1,5 +1,5 @@
-// Neighbours and words of anti-entropy, one node at a time; that it converges is a property
-// (test/property/sync.test.ts).
+// Tests neighbor selection and messages of the anti-entropy protocol on a single node. test/property/sync.test.ts tests
+// convergence.
 
 import { describe, expect, it } from 'vitest';
 import { BOUNDS, DEFAULT_TIMING } from '../../node/core/config.ts';
@@ -9,7 +9,7 @@ import { createScribe, type Scribe } from '../support/scribe.ts';
 
 const { syncMs, syncIdleMs } = DEFAULT_TIMING;
 
-/** b, who knows of this many others. */
+/** Creates node b, which knows `others` other nodes. */
 function nodeB(others: number): { scribe: Scribe; one: OneNode; nodes: NodeId[] } {
   const scribe = createScribe();
   const nodes = Array.from({ length: others }, (_, index) => `node-${String(index).padStart(3, '0')}`);
@@ -22,12 +22,12 @@ function nodeB(others: number): { scribe: Scribe; one: OneNode; nodes: NodeId[] 
 
 const chosenBy = (one: OneNode): NodeId[] => [...one.state.sync.peers].filter(([, peer]) => peer.chosen).map(([node]) => node);
 
-describe('neighbours', () => {
-  it.each([0, 1, 3, 4, 40, 400])('are few, whatever the size of the swarm: %i others', (others) => {
+describe('neighbors', () => {
+  it.each([0, 1, 3, 4, 40, 400])('are limited in number at any swarm size: %i other nodes', (others) => {
     expect(chosenBy(nodeB(others).one)).toHaveLength(Math.min(others, BOUNDS.neighboursMax));
   });
 
-  it('connect the whole swarm: everybody has its successor on the ring', () => {
+  it('connect the whole swarm, because every node selects its successor on the ring', () => {
     const nodes = Array.from({ length: 30 }, (_, index) => `node-${index}`).sort();
     const scribe = createScribe();
     for (const node of nodes) scribe.hello(node, { voter: false });
@@ -39,7 +39,7 @@ describe('neighbours', () => {
     });
   });
 
-  it('are replaced when they say bye or are counted out', () => {
+  it('are replaced when they leave or are declared down', () => {
     const { scribe, one } = nodeB(40);
     const [gone = '', lost = ''] = chosenBy(one);
     scribe.down('a', 1, scribe.roster('a', 1, scribe.found('a', ['a']), scribe.manifest('a'), VOTERS), lost);
@@ -53,7 +53,7 @@ describe('neighbours', () => {
     expect(chosenBy(one)).not.toContain(lost);
   });
 
-  it('are dialled until they are connected', () => {
+  it('are dialed until they are connected', () => {
     const { one } = nodeB(1);
     const dialled = (ms: number): boolean => one.tick(ms).dial.some(({ peer, connect }) => connect && peer === 'node-000');
     expect([dialled(syncIdleMs + 1), dialled(syncIdleMs * 2 + 2)]).toEqual([true, true]);
@@ -61,7 +61,7 @@ describe('neighbours', () => {
     expect([dialled(syncIdleMs * 3 + 3), dialled(syncIdleMs * 4 + 4)]).toEqual([false, false]);
   });
 
-  it('that nobody chose are forgotten when they fall silent', () => {
+  it('that were not selected are dropped when they fall silent', () => {
     const { one, nodes } = nodeB(40);
     const other = nodes.find((node) => !chosenBy(one).includes(node)) ?? '';
     one.hear(other, { type: 'have', have: {}, digest: one.state.log.digest, full: false });
@@ -72,10 +72,10 @@ describe('neighbours', () => {
   });
 });
 
-describe('words', () => {
+describe('messages', () => {
   const done = (scribe: Scribe, node: NodeId): Entry => scribe.write(node, 'done', { windowLast: 0, teardownFailures: 0 });
 
-  it('ask one neighbour at a time for the same thing', () => {
+  it('request the same entries from only one neighbor at a time', () => {
     const { one, nodes } = nodeB(2);
     const [first = '', second = ''] = nodes;
     const have = { type: 'have', have: { unknown: 3 }, digest: 1, full: false } as const;
@@ -85,7 +85,7 @@ describe('words', () => {
     expect(sentTo(one.hear(second, have), second, 'want')).toHaveLength(1);
   });
 
-  it('do not tell a neighbour what it told itself', () => {
+  it('do not announce entries to the neighbor that sent them', () => {
     const { scribe, one, nodes } = nodeB(2);
     const [first = '', second = ''] = nodes;
     one.tick(200);
@@ -96,7 +96,7 @@ describe('words', () => {
     expect(sentTo(effects, first, 'have')).toEqual([]);
   });
 
-  it('give at most a message full of entries', () => {
+  it('carry at most the maximum number of entries', () => {
     const { scribe, one, nodes } = nodeB(1);
     const [first = ''] = nodes;
     for (let turn = 0; turn < BOUNDS.entriesPerMessageMax + 50; turn++) done(scribe, first);

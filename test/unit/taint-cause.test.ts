@@ -1,4 +1,4 @@
-// From what a node measured in a tainted window to the advice that the run ends with.
+// Tests how a node's measurements in a tainted window determine the taint cause of the run.
 
 import { describe, expect, it } from 'vitest';
 import { commonestTaintCause, TAINT_CAUSES, type TaintCause } from '../../node/report/taint-causes.ts';
@@ -8,7 +8,7 @@ import type { WorkerHealth } from '../../node/worker/protocol.ts';
 const STALLED: WorkerHealth = { cpuCores: 0.3, memoryMb: 80, loopDelayMsMax: 340, latenessMsP99: 300, socketDrops: 0, tainted: [] };
 const started = (count: number) => [{ group: 'g', owned: count, active: count, started: count, finished: 0, failed: 0, claims: [] }];
 
-/** The cause of the second of two windows on a node with four cores; `starts` are the endpoints started in each. */
+/** Returns the cause of the second of two windows on a node with four cores. `starts` holds the endpoints started in each. */
 function causeOf(health: Partial<WorkerHealth>, starts: [number, number] = [0, 0]): TaintCause | undefined {
   const monitor = createHealthMonitor(0, { watchesLoop: false, cores: 4 });
   monitor.add(0, { ...STALLED, loopDelayMsMax: 1, latenessMsP99: 1 }, started(starts[0]));

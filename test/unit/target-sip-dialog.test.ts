@@ -1,5 +1,5 @@
-// Requests within a call of the target's SIP server: hold and resume, added video, UPDATE, crossing BYEs, reliable
-// provisionals, session timers. Messages are written by hand, time is moved by hand.
+// Tests in-dialog requests of the target's SIP server: hold and resume, added video, UPDATE, crossing BYEs, reliable
+// provisional responses and session timers. It uses handwritten messages and a fake clock.
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { dismissParticipant } from '../../tools/target/service.ts';
@@ -27,7 +27,7 @@ function endCalls({ bridge, service, meeting }: Lab): void {
 }
 
 describe('within a call', () => {
-  test('hold, resume, hold the old way: directions are mirrored, the version goes up, packets stop and go', async () => {
+  test('hold, resume and legacy hold: directions are mirrored, the version increases, and media stops and resumes', async () => {
     const a = lab();
     const toTag = await answered(a, 'c1', offer);
     const [call] = a.bridge.calls.values();
@@ -60,7 +60,7 @@ describe('within a call', () => {
     expect(a.network.openPorts()).toEqual([20_000, 20_001]);
   });
 
-  test('video is added by a re-INVITE and taken away again; an offer that cannot be had is refused and changes nothing', async () => {
+  test('a re-INVITE adds and removes video; an unacceptable offer is rejected and changes nothing', async () => {
     const a = lab();
     const toTag = await answered(a, 'c1', offer);
     const video = ['m=video 42000 RTP/AVP 97', 'a=rtpmap:97 VP8/90000'];
@@ -76,7 +76,7 @@ describe('within a call', () => {
     expect(call!.lines.map(({ stream }) => stream?.plan.kind)).toEqual(['audio', undefined]);
   });
 
-  test('UPDATE changes media without an ACK, and refreshes without a body; in a ringing call an offer has to wait', async () => {
+  test('UPDATE changes media without an ACK and refreshes without a body; an offer while ringing must be retried', async () => {
     const a = lab();
     const toTag = await answered(a, 'c1', offer);
     await a.request('UPDATE', { callId: 'c1', toTag, cseq: 2, ...withSdp(sdpText({ audio: ['a=sendonly'] })) });
@@ -93,7 +93,7 @@ describe('within a call', () => {
     expect(header(b.last(), 'retry-after')).toBe('1');
   });
 
-  test('a BYE while it rings ends it with 487; one that crosses ours is answered', async () => {
+  test('a BYE while ringing ends the call with 487; a crossing BYE gets 200', async () => {
     const a = lab({ sipAnswerDelayMs: 1_000 });
     await a.request('INVITE', { callId: 'c1', ...offer });
     await a.request('BYE', { callId: 'c1', toTag: tagOf(a.last(), 'to'), cseq: 2 });
@@ -107,7 +107,7 @@ describe('within a call', () => {
     expect(starts(b).at(-1)).toBe('481 INFO');
   });
 
-  test('100rel: the 180 is sent until its PRACK, and the answer waits for it; a wrong PRACK is 481', async () => {
+  test('100rel: the 180 is retransmitted until its PRACK, the answer waits for it, and a wrong PRACK gets 481', async () => {
     const a = lab();
     await a.request('INVITE', { callId: 'c1', ...withSdp(sdpText(), 'Require: 100rel') });
     expect(header(a.last(), 'rseq')).toBe('1');
@@ -125,7 +125,7 @@ describe('within a call', () => {
     expect(sip(never).calls.active).toBe(0);
   });
 
-  test('session timers: the caller that was to refresh and does not is hung up on, one that does is not', async () => {
+  test('session timers: a caller that fails to refresh is disconnected, and one that refreshes is not', async () => {
     const a = lab();
     const toTag = await answered(a, 'c1', withSdp(sdpText(), 'Supported: timer', 'Session-Expires: 90'));
     expect(a.sent[1]!.text).toMatch(/^Session-Expires: 90;refresher=uac\r$/m);
@@ -139,7 +139,7 @@ describe('within a call', () => {
     expect(header(a.last(), 'reason')).toContain('not refreshed');
   });
 
-  test('session timers: refresher=uas makes us send UPDATE at half the interval, until one fails', async () => {
+  test('session timers: with refresher=uas the server sends UPDATE at half the interval, until one fails', async () => {
     const a = lab();
     await answered(a, 'c1', withSdp(sdpText(), 'Supported: timer', 'Session-Expires: 120;refresher=uas'));
     const answerUpdate = (status: string): Promise<void> =>

@@ -1,5 +1,5 @@
-// The target's media over an in-memory network: echo, forwarding, tone, RTCP, what is refused, what the settings do to
-// packets, and the pool of ports.
+// Tests the target's media over an in-memory network: echo, forwarding, tone, RTCP, rejected packets, impairments and
+// the port pool.
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { localHostToward } from '../../tools/target/calls/local-host.ts';
@@ -23,7 +23,7 @@ function lab(...init: Parameters<typeof createLab>): Lab {
   return made;
 }
 
-/** A call from this port; `send` gives its packets to the bridge's port. */
+/** Sets up a call from this port. `send` delivers packets to the bridge's port. */
 async function call(a: Lab, port: number, sdp: Parameters<typeof sdpText>[0] = {}) {
   const toTag = await answered(a, `c${port}`, withSdp(sdpText({ port, ...sdp })));
   const ok = a.sent.findLast(
@@ -44,7 +44,7 @@ const media = ({ service }: Lab) => service.counters.sip.rtp;
 const sequenceOf = (packet: Buffer): number => packet.readUInt16BE(2);
 
 describe('echo', () => {
-  test('a packet comes back as it is', async () => {
+  test('a packet is echoed unchanged', async () => {
     const a = lab();
     const one = await call(a, 40_000);
     const packet = rtp({ sequence: 7, payload: Uint8Array.of(1, 2, 3) });
@@ -54,7 +54,7 @@ describe('echo', () => {
     expect(media(a)).toMatchObject({ in: 1, out: 1, rejected: {} });
   });
 
-  test('refused and counted by kind: strangers, truncated, wrong version, other payload types, while on hold, RTCP where it is not expected', async () => {
+  test('rejected packets are counted by kind: unknown source, truncated, wrong version, wrong payload type, on hold, unexpected RTCP', async () => {
     const a = lab();
     const one = await call(a, 40_000);
     one.send(rtp({ sequence: 1 }), 40_002);
@@ -71,7 +71,7 @@ describe('echo', () => {
     expect(media(a)).toMatchObject({ in: 0, out: 0 });
   });
 
-  test('nothing is heard on hold, after the call, or with sipMedia none', async () => {
+  test('nothing is sent on hold, after the call, or with sipMedia none', async () => {
     const a = lab();
     const one = await call(a, 40_000);
     await a.request('INVITE', { callId: 'c40000', toTag: one.toTag, cseq: 2, ...withSdp(sdpText({ audio: ['a=sendonly'] })) });
@@ -86,8 +86,8 @@ describe('echo', () => {
   });
 });
 
-describe('what the settings do to packets', () => {
-  test('loss, duplicates and reordering: the n-th packet has the fate that the seed gives it', async () => {
+describe('impairments', () => {
+  test('loss, duplication and reordering: the seed determines the outcome of the nth packet', async () => {
     const a = lab({ rtpLossRate: 0.2, rtpDuplicateRate: 0.2, rtpReorderRate: 0.2, seed: 3 });
     const one = await call(a, 40_000);
     const expected: number[] = [];
@@ -113,7 +113,7 @@ describe('what the settings do to packets', () => {
     for (const count of Object.values(fates)) expect(count).toBeGreaterThan(10);
   });
 
-  test('delay: in order, that much later, and the content of then', async () => {
+  test('delay: packets arrive late, in order and with their original contents', async () => {
     const a = lab({ rtpDelayMs: 40 });
     const one = await call(a, 40_000);
     for (let sequence = 0; sequence < 3; sequence += 1) {
@@ -133,7 +133,7 @@ describe('what the settings do to packets', () => {
 });
 
 describe('forwarding', () => {
-  test('to all others of the meeting, source kept, payload type theirs; not to those on hold or without the codec', async () => {
+  test('reaches all other participants with the same SSRC and their payload type, except those on hold or without the codec', async () => {
     const a = lab({ sipMedia: 'forward' });
     const one = await call(a, 40_000, { formats: '111', audio: ['a=rtpmap:111 opus/48000/2'] });
     const two = await call(a, 40_100, { formats: '96', audio: ['a=rtpmap:96 opus/48000/2'] });
@@ -144,7 +144,7 @@ describe('forwarding', () => {
     expect([one, held, other].map(({ heard }) => heard())).toEqual([[], [], []]);
   });
 
-  test('three speakers at a time; a place is free again after a silence, or when its holder leaves', async () => {
+  test('allows three concurrent speakers; a slot is freed by silence or when its holder leaves', async () => {
     const a = lab({ sipMedia: 'forward' });
     const talkers = [];
     for (let index = 0; index < 5; index += 1) talkers.push(await call(a, 40_000 + 10 * index));
@@ -174,7 +174,7 @@ describe('forwarding', () => {
 });
 
 describe('tone', () => {
-  test('50 packets a second of G.711, sequence and timestamps advancing, from the answer to the end', async () => {
+  test('50 G.711 packets per second with advancing sequence numbers and timestamps, from the answer to the end', async () => {
     const a = lab({ sipMedia: 'tone' });
     const one = await call(a, 40_000, { formats: '8' });
     await a.clock.advance(1_010);
@@ -195,7 +195,7 @@ describe('tone', () => {
 });
 
 describe('RTCP', () => {
-  test('a sender report is answered at once with what came, and its own time for the round trip', async () => {
+  test('a sender report gets an immediate reception report, with LSR for the round-trip time', async () => {
     const a = lab();
     const one = await call(a, 40_000);
     for (const sequence of [65_534, 65_535, 1, 2]) one.send(rtp({ sequence, ssrc: 0xcafe }));
@@ -212,7 +212,7 @@ describe('RTCP', () => {
     expect(media(a)).toMatchObject({ rtcpIn: 1, rtcpOut: 1 });
   });
 
-  test('multiplexed on the RTP port where the offer says so; a BYE has no answer, rubbish is counted', async () => {
+  test('is multiplexed on the RTP port if offered; a BYE gets no response, and invalid packets are counted', async () => {
     const a = lab();
     const one = await call(a, 40_000, { audio: ['a=rtcp-mux'] });
     one.send(senderReport(1, 2, 3));
@@ -229,34 +229,34 @@ describe('RTCP', () => {
     expect(media(a)).toMatchObject({ rtcpIn: 2, rtcpOut: 1, rejected: { rtcp: 4 } });
   });
 
-  test('jitter and loss as RFC 3550 counts them; a jump starts again', () => {
+  test('jitter and loss follow RFC 3550; a sequence jump resets them', () => {
     const reception = createReception();
     expect(takeReport(reception, 0)).toBeNull();
     for (let index = 0; index < 200; index += 1) recordPacket(reception, 9, index, index * 160, index * 160 + (index % 2 === 0 ? 0 : 80));
     const report = takeReport(reception, 0)!;
-    // |D| is 80 for every packet, so J comes to 80 (A.8).
+    // |D| is 80 for every packet, so J converges to 80 (A.8).
     expect(report).toMatchObject({ fractionLost: 0, cumulativeLost: 0, highestSequence: 199, jitter: 80 });
     recordPacket(reception, 9, 30_000, 0, 0);
     expect(takeReport(reception, 0)).toMatchObject({ cumulativeLost: 0, highestSequence: 30_000, jitter: 0 });
   });
 });
 
-describe('the address that descriptions name when the target listens on all', () => {
+describe('the advertised address when the target listens on all interfaces', () => {
   const address = (text: string, internal = false) => ({ address: text.split('/')[0]!, family: 'IPv4' as const, internal, cidr: text });
   const machine = [address('127.0.0.1/8', true), address('10.1.0.5/16'), address('192.0.2.7/24')];
 
   test.each([
-    ['in the network of the caller', '192.0.2.200', '192.0.2.7'],
-    ['loopback for one on this machine', '127.0.0.9', '127.0.0.1'],
-    ['the first that is not loopback for one far away', '203.0.113.1', '10.1.0.5'],
-    ['loopback where there is no other of the family', '2001:db8::1', '::1'],
+    ["the address in the caller's subnet", '192.0.2.200', '192.0.2.7'],
+    ['loopback for a local caller', '127.0.0.9', '127.0.0.1'],
+    ['the first non-loopback address for a remote caller', '203.0.113.1', '10.1.0.5'],
+    ['loopback if the family has no other address', '2001:db8::1', '::1'],
   ])('%s', (_name, peer, expected) => {
     expect(localHostToward(peer, machine)).toBe(expected);
   });
 });
 
 describe('ports', () => {
-  test('of their own, used again; above sipPortsMax shared by streams from different addresses', async () => {
+  test('are dedicated and reused; above sipPortsMax, streams from different addresses share them', async () => {
     const a = lab({ sipPortsMax: 2 });
     const one = await call(a, 40_000);
     const two = await call(a, 40_100);
@@ -274,7 +274,7 @@ describe('ports', () => {
     expect(three.heard()).toHaveLength(2);
   });
 
-  test('one address, one stream on a shared port: the third call from it is refused with 503', async () => {
+  test('a shared port takes one stream per address, so a third call from it gets 503', async () => {
     const a = lab({ sipPortsMax: 2 });
     for (const callId of ['c1', 'c2', 'c3']) await a.request('INVITE', { callId, ...withSdp(sdpText()) });
     const finals = a.sent.filter(({ status }) => status >= 200);
@@ -283,7 +283,7 @@ describe('ports', () => {
     expect(a.service.counters.participants.active).toBe(2);
   });
 
-  test('a port taken beside a free one: another pair is looked for; taken while closing: nothing stays open', async () => {
+  test('another pair is tried if the adjacent port is taken, and none stays open after closing', async () => {
     const network = createLabNetwork();
     await network.open({ host: '127.0.0.1', port: 20_001, onPacket: () => {} });
     const ports = createMediaPorts<string>({ network, host: '127.0.0.1', portsMax: 4, onPacket: () => {} });

@@ -1,5 +1,5 @@
-// The target as a registrar: bindings and their expiry, calls between registered users by redirection, and digest
-// authentication, whose answers are computed here from RFC 7616's formula.
+// Tests the target as a SIP registrar: bindings and their expiry, redirection of calls to registered users, and digest
+// authentication, with responses computed independently from RFC 7616.
 
 import { createHash } from 'node:crypto';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -55,7 +55,7 @@ describe('bindings', () => {
     ['too short', 423, ['Contact: <sip:a@192.0.2.9>;expires=9'], /^Min-Expires: 10\r$/m],
     ['* without Expires: 0', 400, ['Contact: *'], /^CSeq/m],
     ['* beside another', 400, ['Contact: *, <sip:a@192.0.2.9>', 'Expires: 0'], /^CSeq/m],
-    ['a contact that is none', 400, ['Contact: <<nobody>>'], /^CSeq/m],
+    ['an invalid contact', 400, ['Contact: <<nobody>>'], /^CSeq/m],
     ['unknown extension', 420, ['Contact: <sip:a@192.0.2.9>', 'Require: time-travel'], /^Unsupported: time-travel\r$/m],
   ])('%s: %i, and nothing is changed', async (_name, status, headers, expected) => {
     const a = lab();
@@ -73,7 +73,7 @@ describe('bindings', () => {
     expect(a.service.counters.sip.bindings.active).toBe(0);
   });
 
-  test('bounds: twenty contacts a user, sipBindingsMax in all; refreshing what is there is no new one', async () => {
+  test('limits: 20 contacts per user and sipBindingsMax in total; a refresh is not a new binding', async () => {
     const many = Array.from({ length: 21 }, (_, index) => `<sip:a@192.0.2.9:${6000 + index}>`).join(', ');
     expect((await register(lab(), { cseq: 1, headers: [`Contact: ${many}`] })).status).toBe(503);
     const a = lab({ sipBindingsMax: 1 });
@@ -84,7 +84,7 @@ describe('bindings', () => {
     expect((await register(a, { cseq: 2, headers: ['Contact: <sip:a@192.0.2.9>'] })).status).toBe(200);
   });
 
-  test('an INVITE to a registered user is told where it is: 302, until it has expired', async () => {
+  test('an INVITE to a registered user gets a 302 until the binding expires', async () => {
     const a = lab();
     await register(a, { cseq: 1, headers: ['Contact: <sip:alice@192.0.2.10:5062>;expires=60'] });
     const call = { uri: ALICE, ...withSdp(sdpText()) };
@@ -113,7 +113,7 @@ describe('digest', () => {
 
   const contact = 'Contact: <sip:alice@192.0.2.9>';
 
-  test.each(['md5', 'sha-256'] as const)('%s: challenged, right, wrong, stale, for another URI', async (sipAuth) => {
+  test.each(['md5', 'sha-256'] as const)('%s: challenge, valid, wrong, stale and foreign credentials', async (sipAuth) => {
     const a = lab({ sipAuth, sipNonceMs: 60_000, sipPassword: 'pass' });
     const challenged = await register(a, { cseq: 1, headers: [contact] });
     expect(challenged.status).toBe(401);

@@ -1,6 +1,6 @@
-// The target's SIP server as a caller sees it: calls from the INVITE to the BYE, refusals, retransmissions, PINs, and
-// how the target ends calls. Messages are written by hand, time is moved by hand. What happens within a call is
-// target-sip-dialog.test.ts, media target-sip-media.test.ts, registration target-sip-register.test.ts.
+// Tests the target's SIP server from a caller's view: calls from INVITE to BYE, rejections, retransmissions, PINs and
+// server-side hang-ups. It uses handwritten messages and a fake clock. See the other target-sip-*.test.ts files for
+// dialogs, media and registration.
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { drawAt, STREAMS } from '../../tools/target/chance.ts';
@@ -49,7 +49,7 @@ describe('a call', () => {
     expect(a.bridge.calls.size).toBe(0);
   });
 
-  test('the 200 is sent again, after twice as long each time, until its ACK', async () => {
+  test('the 200 is retransmitted with exponential backoff until its ACK', async () => {
     const a = lab();
     const toTag = await answered(a, 'c1', offer, false);
     const times: number[] = [];
@@ -65,7 +65,7 @@ describe('a call', () => {
     expect(a.sent.length).toBe(before);
   });
 
-  test('without an ACK it is ended after 32 s with a BYE, which is sent until it is answered', async () => {
+  test('without an ACK it is ended after 32 s with a BYE, which is retransmitted until a response arrives', async () => {
     const a = lab();
     await answered(a, 'c1', offer, false);
     await a.clock.advance(32_000);
@@ -81,20 +81,20 @@ describe('a call', () => {
     expect(a.bridge.calls.size).toBe(0);
   });
 
-  test('a request seen again is answered as before and reaches nobody', async () => {
+  test('a retransmitted request gets the previous response and is not processed again', async () => {
     const a = lab();
     for (let count = 0; count < 3; count += 1) await a.request('INVITE', { callId: 'c1', ...offer });
     expect(starts(a)).toEqual(['180 INVITE', '200 INVITE', '200 INVITE', '200 INVITE']);
     expect(new Set(a.sent.slice(1).map(({ text }) => text)).size).toBe(1);
     expect(sip(a)).toMatchObject({ retransmissions: 2, requests: { INVITE: 1 }, calls: { total: 1 } });
-    // After 64 T1 and a sweep nobody remembers; a new call with the same names is a new call.
+    // After 64*T1 and a sweep the transaction is gone, so the same identifiers start a new call.
     await a.clock.advance(33_000);
     a.bridge.transactions.sweep();
     await a.request('INVITE', { callId: 'c1', ...offer });
     expect(sip(a).calls.total).toBe(2);
   });
 
-  test('CANCEL: 200 for itself, 487 for the INVITE, sent until its ACK; too late or for nothing it changes nothing', async () => {
+  test('CANCEL gets 200 and the INVITE 487, retransmitted until its ACK; a late or unmatched CANCEL changes nothing', async () => {
     const a = lab({ sipAnswerDelayMs: 5_000 });
     await a.request('INVITE', { callId: 'c1', ...offer });
     await a.request('CANCEL', { callId: 'c1' });
@@ -116,7 +116,7 @@ describe('a call', () => {
     expect(sip(b).calls.active).toBe(1);
   });
 
-  test('forged and stray: wrong tags 481, an old CSeq 500, responses to nobody counted; the call goes on', async () => {
+  test('wrong tags get 481, an old CSeq 500, and stray responses are counted; the call continues', async () => {
     const a = lab();
     const toTag = await answered(a, 'c1', offer);
     await a.request('BYE', { callId: 'c1', toTag, cseq: 2, fromTag: 'stranger' });
@@ -130,7 +130,7 @@ describe('a call', () => {
     expect(sip(a)).toMatchObject({ unknownDialogs: 5, strayResponses: 1, calls: { active: 1 } });
   });
 
-  test('an INVITE without an offer gets ours, and the ACK brings the answer; without an answer the call ends', async () => {
+  test('an INVITE without an offer gets one, and the ACK carries the answer; without an answer the call ends', async () => {
     const a = lab();
     await a.request('INVITE', { callId: 'c1', headers: ['Contact: <sip:caller@192.0.2.9>'] });
     expect(a.last().body).toMatch(/m=audio \d+ RTP\/AVP 0 8 101/);
@@ -144,7 +144,7 @@ describe('a call', () => {
     expect(sip(a).calls.ended).toEqual({ 'no-media': 1 });
   });
 
-  test('a route set is used: the BYE goes to the target by way of the routes', async () => {
+  test('the BYE follows the route set to the remote target', async () => {
     const a = lab();
     const routes = ['Record-Route: <sip:p1.test;lr>, <sip:p2.test;lr>'];
     await answered(a, 'c1', { ...offer, headers: [...offer.headers!, ...routes] });
@@ -159,19 +159,19 @@ function endCalls({ bridge, service, meeting }: Lab): void {
   for (const call of bridge.calls.values()) dismissParticipant(service, meeting.id, call.seat.participantId!);
 }
 
-describe('refusals of an INVITE', () => {
+describe('rejections of an INVITE', () => {
   const sdp = (parts: Parameters<typeof sdpText>[0]) => withSdp(sdpText(parts));
   const cases: [name: string, status: number, parts: Partial<Parameters<Lab['request']>[1]>, expected?: RegExp][] = [
     ['unknown meeting', 404, { uri: 'sip:nobody@192.0.2.1', ...offer }],
     ['a telephone number', 416, { uri: 'tel:+49301234', ...offer }],
     ['no Contact', 400, { headers: ['Content-Type: application/sdp'], body: sdpText() }],
     ['SRTP', 488, sdp({ protocol: 'RTP/SAVP' }), /^Warning: 305 /m],
-    ['no codec of ours', 488, sdp({ formats: '18' })],
+    ['no supported codec', 488, sdp({ formats: '18' })],
     ['only port 0', 488, sdp({ port: 0 })],
     ['a host name in c=', 488, sdp({ host: 'media.example.test' })],
     ['a description without media', 400, withSdp('v=0\r\no=- 1 1 IN IP4 127.0.0.1\r\ns=-\r\nt=0 0\r\n')],
     [
-      'another body',
+      'an unsupported body type',
       415,
       { headers: ['Contact: <sip:c@192.0.2.9>', 'Content-Type: text/plain'], body: 'hi' },
       /^Accept: application\/sdp/m,
@@ -189,7 +189,7 @@ describe('refusals of an INVITE', () => {
     expect(a.network.openPorts()).toEqual([]);
   });
 
-  test('a full meeting 486, a full bridge 503 with Retry-After', async () => {
+  test('a full meeting gets 486, and a full bridge 503 with Retry-After', async () => {
     const full = lab({ participantsMax: 1 });
     await answered(full, 'c1', offer);
     await full.request('INVITE', { callId: 'c2', ...offer });
@@ -201,7 +201,7 @@ describe('refusals of an INVITE', () => {
     expect(header(busy.last(), 'retry-after')).toBe('1');
   });
 
-  test('other methods: 405 for those that exist, 501 for the rest; OPTIONS tells what is there', async () => {
+  test('unsupported methods get 405 and unknown ones 501; OPTIONS lists the capabilities', async () => {
     const a = lab();
     for (const method of ['SUBSCRIBE', 'REFER', 'PUBLISH', 'DANCE', 'OPTIONS']) await a.request(method, { callId: method });
     expect(starts(a)).toEqual(['405 SUBSCRIBE', '405 REFER', '405 PUBLISH', '501 DANCE', '200 OPTIONS']);
@@ -210,7 +210,7 @@ describe('refusals of an INVITE', () => {
     expect(sip(a).requests).toEqual({ other: 4, OPTIONS: 1 });
   });
 
-  test('sipRejectRate and sipSilentRate: the n-th request has the fate that the seed gives it', async () => {
+  test('sipRejectRate and sipSilentRate: the seed determines the outcome of the nth request', async () => {
     const settings = { sipRejectRate: 0.3, sipSilentRate: 0.2, seed: 5 };
     const a = lab(settings);
     const expected: string[] = [];
@@ -218,7 +218,7 @@ describe('refusals of an INVITE', () => {
       const draw = drawAt(5, STREAMS.sipFate, index);
       if (draw >= 0.2) expected.push(draw < 0.5 ? '503 OPTIONS' : '200 OPTIONS');
       await a.request('OPTIONS', { callId: `o${index}` });
-      // A retransmission draws nothing; the silent stay silent.
+      // A retransmission makes no new draw, so ignored requests stay ignored.
       await a.request('OPTIONS', { callId: `o${index}` });
     }
     const once = starts(a).filter((_, index) => index % 2 === 0);
@@ -239,7 +239,7 @@ describe('a PIN', () => {
     }
   };
 
-  test('by INFO: a participant only once it is right', async () => {
+  test('by INFO: the caller joins only after the correct PIN', async () => {
     const a = lab({ sipPin: 'required' });
     const toTag = await answered(a, 'c1', offer);
     expect(a.meeting.participants.size).toBe(0);
@@ -249,7 +249,7 @@ describe('a PIN', () => {
     expect(sip(a)).toMatchObject({ calls: { active: 1 }, digits: { info: 7, event: 0 } });
   });
 
-  test('by telephone-events: each key once, however many packets tell of it', async () => {
+  test('by telephone events: each key counts once, however many packets carry it', async () => {
     const a = lab({ sipPin: 'required' });
     await answered(a, 'c1', offer);
     const from = a.network.address('127.0.0.1', 40_000);
@@ -260,7 +260,7 @@ describe('a PIN', () => {
     expect(sip(a).digits).toEqual({ event: 7, info: 0 });
   });
 
-  test('wrong: a BYE that says so; none in time: another', async () => {
+  test('that is wrong or missing ends the call with a BYE that gives the reason', async () => {
     const a = lab({ sipPin: 'required', sipPinMs: 5_000 });
     await info(a, await answered(a, 'c1', offer), '12#');
     expect(header(a.last(), 'reason')).toBe('SIP;cause=403;text="wrong PIN"');
@@ -271,7 +271,7 @@ describe('a PIN', () => {
     expect(a.service.counters.participants.total).toBe(0);
   });
 
-  test('INFO that is no digit 400, of another kind 415, empty 200', async () => {
+  test('INFO gets 400 for an invalid digit, 415 for another content type, and 200 if empty', async () => {
     const a = lab();
     const toTag = await answered(a, 'c1', offer);
     const send = (cseq: number, type: string, body: string): Promise<void> =>
@@ -296,7 +296,7 @@ describe('calls that the target ends', () => {
     expect(a.last().method).toBe('BYE');
   });
 
-  test('not before the ACK: the BYE waits for it (RFC 3261, 15)', async () => {
+  test('the BYE waits for the ACK (RFC 3261, 15)', async () => {
     const a = lab({ sipDropAfterMs: 10 });
     const toTag = await answered(a, 'c1', offer, false);
     await a.clock.advance(100);
@@ -305,7 +305,7 @@ describe('calls that the target ends', () => {
     expect(starts(a).at(-1)).toBe('request BYE');
   });
 
-  test('the participant is gone with the meeting, and taken out only once', async () => {
+  test('the participant is removed with the meeting, and only once', async () => {
     const a = lab();
     const toTag = await answered(a, 'c1', offer);
     expect(endMeeting(a.service, a.meeting.id).ok).toBe(true);

@@ -1,5 +1,4 @@
-// The target's pure parts: seeded chance, the gate's arithmetic, options, the state of meetings, and the words of a
-// room.
+// Tests the pure parts of the target: seeded randomness, the gate, options, meeting state and the room protocol.
 
 import { describe, expect, test } from 'vitest';
 import { drawAt, STREAMS } from '../../tools/target/chance.ts';
@@ -22,13 +21,13 @@ import { parseClientMessage } from '../../tools/target/room-protocol.ts';
 
 const SETTINGS = settingsOf(DEFAULT_OPTIONS);
 
-describe('chance', () => {
-  test('draws are even: each tenth of [0, 1) gets its share, for many seeds and streams', () => {
+describe('random draws', () => {
+  test('draws are uniform over each tenth of [0, 1), for many seeds and streams', () => {
     for (const seed of [0, 1, 2, 42, 2 ** 32 - 1]) {
       for (const stream of Object.values(STREAMS)) {
         const buckets = new Array<number>(10).fill(0);
         for (let index = 0; index < 10_000; index += 1) buckets[Math.floor(10 * drawAt(seed, stream, index))]! += 1;
-        // 1,000 expected a bucket with a standard deviation of 30; five of those never happen by chance.
+        // Each bucket expects 1,000 with a standard deviation of 30, so the tolerance is five standard deviations.
         for (const count of buckets) expect(Math.abs(count - 1_000)).toBeLessThan(150);
       }
     }
@@ -43,7 +42,7 @@ describe('chance', () => {
 });
 
 describe('gate', () => {
-  test('fault rates partition the draws, and a request keeps its fate whatever the other rates are', () => {
+  test('fault rates partition the draws, and a request keeps its outcome whatever the other rates are', () => {
     const settings = { ...SETTINGS, errorRate: 0.1, hangRate: 0.1, resetRate: 0.1, garbageRate: 0.1 };
     const counts: Record<string, number> = {};
     for (let index = 0; index < 10_000; index += 1) {
@@ -56,7 +55,7 @@ describe('gate', () => {
     expect(faultAt(7, 0, SETTINGS)).toBeUndefined();
   });
 
-  test('at capacity requests queue, beyond the queue they are turned away, and served ones match the capacity', () => {
+  test('requests queue at capacity and are rejected beyond the queue limit, and the served rate matches the capacity', () => {
     const settings = { ...SETTINGS, serviceTimeMs: 0, serviceTimeJitterMs: 0, capacityRps: 100, queueMsMax: 50 };
     const gate = createGate();
     const burst = Array.from({ length: 8 }, () => admit(gate, settings, 1, 1_000));
@@ -83,14 +82,14 @@ describe('gate', () => {
 });
 
 describe('options', () => {
-  test('all errors come at once', () => {
+  test('all errors are reported together', () => {
     const checked = checkOptions({ port: 70_000, errorRate: 0.7, hangRate: 0.7, seed: 1.5, colour: 'red' } as never);
     expect(checked.ok).toBe(false);
     if (checked.ok) return;
     expect(checked.errors.join('\n')).toMatch(/port.*\n.*seed.*\n.*colour: unknown.*\n.*at most 1, got 1.4/s);
   });
 
-  test('a settings patch is applied whole or not at all, and fixed options are not settings', () => {
+  test('a settings patch is atomic, and fixed options cannot be patched', () => {
     expect(checkSettings(SETTINGS, { errorRate: 0.5, capacityRps: 10 })).toEqual({
       ok: true,
       value: { ...SETTINGS, errorRate: 0.5, capacityRps: 10 },
@@ -108,7 +107,7 @@ describe('options', () => {
 describe('meetings', () => {
   const options = { ...DEFAULT_OPTIONS, meetingsMax: 2, participantsMax: 2, participantsTotalMax: 3 };
 
-  test('limits of meetings and participants hold, and room is made again by leaving', () => {
+  test('limits on meetings and participants are enforced, and leaving frees capacity', () => {
     const state = createMeetings();
     const first = createMeeting(state, options, 'a', '1');
     const second = createMeeting(state, options, 'b', '2');
@@ -145,7 +144,7 @@ describe('meetings', () => {
     }
   });
 
-  test('login tokens carry their user and nobody else', () => {
+  test('a login token is valid only for its user', () => {
     const token = loginTokenOf(1, 'zoë@example.com');
     expect(userOfLoginToken(1, token)).toBe('zoë@example.com');
     expect(userOfLoginToken(2, token)).toBeUndefined();
@@ -163,7 +162,7 @@ describe('room protocol', () => {
     ['{"type":"ping","id":7}', { type: 'ping', id: 7 }],
     ['{"type":"mute","extra":true}', { type: 'mute' }],
     ['{"type":"unmute"}', { type: 'unmute' }],
-  ])('%s is understood', (text, expected) => {
+  ])('%s is parsed', (text, expected) => {
     expect(parse(text)).toEqual(expected);
   });
 
@@ -178,13 +177,13 @@ describe('room protocol', () => {
     ['{"type":"message","id":{}}', /id/],
     ['{"type":"message","id":1,"sentAt":"now"}', /sentAt/],
     [`{"type":"ping","id":"${'x'.repeat(64)}"}`, /at most 64/],
-  ])('%s is refused with a reason', (text, reason) => {
+  ])('%s is rejected with a reason', (text, reason) => {
     const message = parse(text);
     expect(message.type).toBe('invalid');
     expect(message.type === 'invalid' ? message.reason : '').toMatch(reason);
   });
 
-  test('binary frames are refused', () => {
+  test('binary frames are rejected', () => {
     expect(parseClientMessage(Buffer.from('{"type":"mute"}'), true, 64).type).toBe('invalid');
   });
 });

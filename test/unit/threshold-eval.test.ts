@@ -20,7 +20,7 @@ function threshold(selectorText: string, expressionText: string, more: Partial<T
   return { ...selector.value, ...expression.value, selectorText, expressionText, abortOnFail: false, delayAbortEvalMs: 0, ...more };
 }
 
-/** Two nodes, two groups; durations 1 to 100 ms for viewers and 1000 ms for speakers. */
+/** Two nodes and two groups, with durations of 1 to 100 ms for viewers and 1000 ms for speakers. */
 function aggregateOfTwo() {
   const aggregate = createAggregate({ isWinner: () => true });
   const durations = Array.from({ length: 100 }, (_, index) => index + 1);
@@ -94,16 +94,16 @@ describe('a threshold', () => {
     expect(evaluate(selector, expression)).toMatchObject({ state, observed });
   });
 
-  it('shows a share as per cent, a count of a trend as a count, and times in ms', () => {
+  it('shows a rate as a percentage, the count of a trend as a count, and times in ms', () => {
     expect(evaluate('checks', 'rate>0').unit).toBe('percent');
     expect(evaluate('http_req_duration', 'count>0').unit).toBe('count');
     expect(evaluate('http_req_duration', 'p(50)>0').unit).toBe('ms');
   });
 });
 
-it('knows the most endpoints at one time, and leaves out the seconds without load', () => {
+it('computes the peak of concurrent endpoints, and ignores seconds without load', () => {
   const aggregate = createAggregate({ isWinner: () => true });
-  // Windows of two nodes begin at different moments; for half of second 3 there were 50 and not 5.
+  // The windows of the two nodes are offset. For half of second 3 the level is 50 instead of 5.
   for (const [node, phaseMs] of [
     ['a', 100],
     ['b', 700],
@@ -134,7 +134,7 @@ describe('abortOnFail', () => {
     expect(abortingThreshold(aggregateOfTwo(), [failing], { elapsedMs: 5000, metrics: METRICS })?.selector).toBe('http_req_duration');
   });
 
-  it('leaves a figure that only grows its time to reach the least of it, and none to leave its most', () => {
+  it('waits for a growing value to reach a lower limit, but aborts immediately when it exceeds an upper limit', () => {
     const stands = (expression: string) => {
       const asked = threshold('http_req_duration', expression, { abortOnFail: true });
       const facts = { elapsedMs: 2000, metrics: METRICS };
@@ -144,7 +144,7 @@ describe('abortOnFail', () => {
     for (const never of ['count<1', 'count==0', 'max<0', 'p(95)>1000000']) expect(stands(never)).toEqual([true, 1]);
   });
 
-  it('never aborts for a threshold without the flag, nor for want of samples', () => {
+  it('never aborts for a threshold without the flag, or for missing samples', () => {
     const gentle = { ...failing, abortOnFail: false };
     const silent = threshold('http_req_duration{group:nobody}', 'p(95)<1', { abortOnFail: true });
     expect(abortingThreshold(aggregateOfTwo(), [gentle, silent], { elapsedMs: 60_000, metrics: METRICS })).toBeNull();
