@@ -117,7 +117,7 @@ describe('scout files', () => {
     const { plan, problems } = await planOf('');
     expect(problems).toEqual([]);
     expect(renderFaultPlan(plan).join('\n')).toMatch(
-      /f0, at 1m, for 30s: redis.*one scout; touches ports? 6379.*api.yaml allows it.*watching.yaml REFUSES/s,
+      /f0, at 1m, for 30s: redis.*one scout; affects ports? 6379.*api.yaml allows it.*watching.yaml REFUSES/s,
     );
   });
 
