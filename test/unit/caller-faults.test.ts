@@ -41,8 +41,8 @@ it.each([
 
 it.each([
   ['cut', '10%', 'the scenario has none'],
-  ['cut', { groups: 'streams' }, "'streams' is rtp"],
-  ['impairment', { groups: 'others', loss: '1%' }, "no group 'others'"],
+  ['cut', { groups: 'streams' }, "'streams' is of type rtp"],
+  ['impairment', { groups: 'others', loss: '1%' }, "unknown group 'others'"],
 ])('rejects %s %j', async (type, options, words) => {
   const { clock, said } = carryOut(type, options);
   await clock.advance(10_000);

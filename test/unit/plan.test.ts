@@ -1,5 +1,5 @@
-// The plan by examples: sizes and bounds of shards, meetings, costs, the hash, and which data row and meeting a slot
-// gets.
+// Example-based tests of the plan: shard sizes and limits, meetings, costs, the hash, and the data row and meeting of
+// each slot.
 
 import { describe, expect, it } from 'vitest';
 import { hostOf, hostPortOf } from '../../node/base/host-port.ts';
@@ -28,17 +28,17 @@ const automatic = { shardEndpoints: null, shardMeetings: null };
 describe('shards', () => {
   it.each([
     ['one endpoint is one shard', 1, 1, 1],
-    ['a small group spreads', 96, 1, 12],
+    ['a small group is spread over several shards', 96, 1, 12],
     ['a large group has shards of fifty', 5000, 1, 100],
-    ['dear endpoints come in shards of half a core', 24, 250, 12],
-    ['an endpoint dearer than that is a shard of its own', 3, 900, 3],
+    ['expensive endpoints get shards of half a core', 24, 250, 12],
+    ['an endpoint that costs more than half a core gets its own shard', 3, 900, 3],
   ])('%s', (_name, level, costMillicores, shards) => {
     const plan = makePlan(scenarioOf({ load: flat(level), costMillicores }, automatic));
     expect(plan.shards).toHaveLength(shards);
     expect(plan.shards.reduce((sum, { activeMax }) => sum + activeMax, 0)).toBe(level);
   });
 
-  it('are never more than the claims of a run can carry', () => {
+  it("never exceed the number that a run's claims can hold", () => {
     const plan = makePlan(scenarioOf({ load: flat(20_000) }, { ...withMeetings(9000), shardEndpoints: 1, shardMeetings: 1 }));
     expect(plan.shards.length).toBeLessThanOrEqual(SHARDS_MAX);
     expect(plan.shards.length).toBeGreaterThan(SHARDS_MAX * 0.9);
@@ -77,7 +77,7 @@ describe('shards', () => {
     ]).toEqual([]);
   });
 
-  it('need no meetings that nobody provisions', () => {
+  it('do not depend on meetings that are not provisioned', () => {
     const plan = makePlan(
       scenarioOf({ load: flat(3), meetings: 'round-robin' }, { meetings: { count: 2, provision: null, teardown: null } }),
     );
@@ -86,7 +86,7 @@ describe('shards', () => {
 });
 
 describe('totals', () => {
-  it('count a step as so many starts per second', () => {
+  it('treat a step as starting all its endpoints within one second', () => {
     const ramp: ValidLoad = { unit: 'endpoints', arrivals: 'even', segments: [{ fromMs: 0, toMs: 10_000, fromLevel: 0, toLevel: 100 }] };
     expect(makePlan(scenarioOf({ load: ramp })).restartRatePerS).toBe(10);
     expect(makePlan(scenarioOf({ load: flat(100) })).restartRatePerS).toBe(100);
@@ -100,7 +100,7 @@ describe('totals', () => {
 
 describe('hash', () => {
   const scenario = scenarioOf({ load: flat(10) });
-  it('is the same for the same scenario, and for other files of the same content', () => {
+  it('is the same for the same scenario, regardless of file names', () => {
     expect(makePlan({ ...scenario, files: ['a.csv'] }).hash).toBe(makePlan(scenario).hash);
     expect(makePlan(structuredClone(scenario)).hash).toBe(makePlan(scenario).hash);
   });
@@ -112,7 +112,7 @@ describe('hash', () => {
   ])('differs with %s', (_name, change) => {
     expect(makePlan({ ...scenario, ...change }).hash).not.toBe(makePlan(scenario).hash);
   });
-  it('differs with the costs that replace the declared ones', () => {
+  it('differs when the declared costs are overridden', () => {
     expect(makePlan(scenario, { http: 7 }).hash).not.toBe(makePlan(scenario).hash);
   });
 });
@@ -126,10 +126,10 @@ describe('slots', () => {
     ['round-robin', [0, 1, 2, 0, 1, 2, 0]],
     ['fill', [0, 0, 1, 1, 2, 2, 0]],
     [null, Array(7).fill(-1)],
-  ] as const)('go to meetings by %s', (meetings, expected) => {
+  ] as const)('are assigned to meetings by %s', (meetings, expected) => {
     expect([0, 1, 2, 3, 4, 5, 6].map((slot) => meetingOf(three, group({ meetings, perMeeting: 2 }), slot))).toEqual(expected);
   });
-  it('share rows that are not unique and own those that are', () => {
+  it('share non-unique data rows, and get exclusive unique ones', () => {
     const rowsOf = (more: Partial<ValidGroup>): number[] => [0, 1, 2, 3].map((slot) => dataRowOf(group(more), slot));
     expect(rowsOf({ data })).toEqual([0, 1, 2, 0]);
     expect(rowsOf({ data: { ...data, unique: true }, dataRowFirst: 1 })).toEqual([1, 2, -1, -1]);
@@ -138,12 +138,12 @@ describe('slots', () => {
 });
 
 describe('planned', () => {
-  it('is nothing outside the run and for groups that do not exist', () => {
+  it('is zero outside the run and for unknown groups', () => {
     const scenario = scenarioOf({ load: flat(5) });
     expect([-1, 0, 9999, 10_000].map((atMs) => plannedActive(scenario, 'viewers', atMs))).toEqual([0, 5, 5, 0]);
     expect(plannedActive(scenario, 'nobody', 5)).toBe(0);
   });
-  it('draws every group and their sum', () => {
+  it('returns a curve for every group and for their sum', () => {
     const one = scenarioOf({ load: flat(5) });
     const scenario = { ...one, groups: [one.groups[0]!, { ...one.groups[0]!, name: 'more', index: 1, load: flat(2, 5000) }] };
     expect(curve(scenario, 10_000, 3)).toEqual({
@@ -173,7 +173,7 @@ describe('host and port', () => {
   ])('%s', (text, expected) => {
     expect(hostPortOf(text)).toBe(expected);
   });
-  it('gives the host for a name server', () => {
+  it('extracts the host for DNS resolution', () => {
     expect([hostOf('[::1]:80'), hostOf('h:1')]).toEqual(['::1', 'h']);
   });
 });

@@ -1,4 +1,4 @@
-// Which arrivals a planned node loss excuses.
+// Tests which arrivals are attributed to a planned node loss.
 
 import { expect, it } from 'vitest';
 import { makePlan } from '../../node/plan/plan.ts';

@@ -1,5 +1,5 @@
-// Prices: the tables of this build keep their own form, an estimate is the sum that a person would do by hand, and what
-// has no price is said and refused, never guessed.
+// Tests the price tables and cost estimates. The bundled tables must be consistent, estimates must match a manual
+// calculation, and a missing price must be reported and rejected instead of guessed.
 
 import { describe, expect, it } from 'vitest';
 import { knownPrices, type PublicPrices, parsePriceTable, withPublicPrices } from '../../bootstrap/prices/table.ts';
@@ -18,7 +18,7 @@ const table = {
   ],
 };
 const parsed = parsePriceTable(table);
-if (!parsed.ok) throw new Error('the table of this test is wrong');
+if (!parsed.ok) throw new Error('invalid test price table');
 const tables = new Map([['nimbus', parsed.value]]);
 
 const question = (order: Partial<CostQuestion['order']> = {}, changes: Partial<CostQuestion> = {}): CostQuestion => ({
@@ -30,8 +30,8 @@ const question = (order: Partial<CostQuestion['order']> = {}, changes: Partial<C
 });
 const line = (asked: CostQuestion) => estimateCost(tables, [asked]).lines[0];
 
-describe('the tables of this build', () => {
-  it('can be read, are named by their provider, and say from when and where they are', () => {
+describe('the bundled tables', () => {
+  it('parse, are named after their provider, and state their date and source', () => {
     expect([...knownPrices().keys()].sort()).toEqual(['aws', 'gce', 'local', 'ssh']);
     for (const { asOf, source, note, regions } of knownPrices().values()) {
       for (const day of [asOf, ...regions.map((region) => region.asOf ?? asOf)])
@@ -41,7 +41,7 @@ describe('the tables of this build', () => {
     }
   });
 
-  it('price the machines that the first page launches', () => {
+  it('price the instances of the README example', () => {
     const order = {
       region: 'eu-central-1',
       machineTypes: ['c7i.xlarge'],
@@ -53,12 +53,12 @@ describe('the tables of this build', () => {
     expect(expectedUsd).toBeCloseTo(8 * (0.2037 + 0.005 + (8 * 0.0952) / 730), 5);
   });
 
-  it('price traffic and addresses of every region that they have machines in', () => {
+  it('price traffic and addresses in every region that has instances', () => {
     for (const { machines, regions } of knownPrices().values())
       for (const { region } of machines) expect(regions.map((each) => each.region)).toContain(region);
   });
 
-  it('have prices that grow with the machine: within a family the hour of a core costs the same', () => {
+  it('have the same hourly price per core within an instance family', () => {
     for (const { provider, machines } of knownPrices().values()) {
       const families = Map.groupBy(
         machines,
@@ -80,43 +80,43 @@ describe('a price table', () => {
     ['a negative price', { regions: [{ region: 'here', egressUsdPerGB: -1, addressUsdPerHour: 0 }] }],
     ['an unknown key', { discount: 1 }],
     ['two prices for one type', { machines: [table.machines[0], table.machines[0]] }],
-    ['nothing at all', null],
-  ])('with %s is refused', (_title, changes) => {
+    ['no content', null],
+  ])('with %s is rejected', (_title, changes) => {
     const result = parsePriceTable(changes === null ? null : { ...table, ...changes });
     expect(result).toMatchObject({ ok: false, problems: [{ code: 'QUILT_PRICE_TABLE' }] });
   });
 });
 
 describe('an estimate', () => {
-  it('counts machines by the second', () => {
+  it('bills instances by the second', () => {
     expect(line(question())).toMatchObject({ machinesUsd: 1.8, addressesUsd: 0, egressUsd: 0, asOf: '2026-01-31' });
     expect(line(question({}, { runS: 1 }))?.machinesUsd).toBeCloseTo((10 * 0.36 * 60) / 3600, 12);
   });
 
-  it('counts addresses by the hour begun', () => {
+  it('bills addresses per started hour', () => {
     expect(line(question({ address: 'ephemeral' }, { runS: 3601 }))?.addressesUsd).toBeCloseTo(0.2, 12);
   });
 
-  it('counts what leaves: a thousand calls at 230 kbit/s for half an hour are 51.75 GB', () => {
+  it('bills egress: a thousand calls at 230 kbit/s for half an hour are 51.75 GB', () => {
     expect(line(question({}, { endpoints: 1000 }))?.egressUsd).toBeCloseTo(5.175, 12);
     expect(line(question({}, { endpoints: 1000, sendS: 900, egressBps: 115_000 }))?.egressUsd).toBeCloseTo(5.175 / 4, 12);
   });
 
-  it('takes the dearest type of a plan B, and the dearest market', () => {
+  it('uses the most expensive fallback type and market', () => {
     expect(line(question({ machineTypes: ['small', 'large'] }))).toMatchObject({ machineType: 'large', machinesUsd: 3.6 });
     expect(line(question({ markets: ['spot'] }))?.machinesUsd).toBeCloseTo(0.5, 12);
-    // The market may ask up to the price on demand.
+    // The spot price can rise to the on-demand price.
     expect(line(question({ markets: ['spot'] }))?.worstUsd).toBeCloseTo(1.8, 12);
     expect(line(question({ markets: ['spot', 'on-demand'] }))?.machinesUsd).toBeCloseTo(1.8, 12);
   });
 
-  it('says that spot without a price is counted as on-demand', () => {
+  it('notes that spot instances without a price are estimated at the on-demand price', () => {
     const { notes, lines } = estimateCost(tables, [question({ machineTypes: ['large'], markets: ['spot'] })]);
     expect(lines[0]?.machinesUsd).toBeCloseTo(3.6, 12);
-    expect(notes.join()).toContain('spot machines of nimbus');
+    expect(notes.join()).toContain('nimbus spot instances');
   });
 
-  it('adds up orders, and costs nothing on machines of the operator', () => {
+  it('sums the launch requests, and charges nothing for local instances', () => {
     const both = estimateCost(new Map([...tables, ...knownPrices()]), [question(), question(), question({}, { cloud: 'local' })]);
     expect(both).toMatchObject({ totalUsd: 3.6, missing: [] });
   });
@@ -125,7 +125,7 @@ describe('an estimate', () => {
     ['vendor', question({}, { cloud: 'stratus' }), 'no price table for stratus'],
     ['type', question({ machineTypes: ['small', 'huge'] }), 'no price for nimbus here huge'],
     ['region', question({ region: 'there' }), 'no price for nimbus there small'],
-  ])('names a %s without a price', (_title, asked, words) => {
+  ])('reports a %s without a price', (_title, asked, words) => {
     const estimate = estimateCost(tables, [question(), asked]);
     expect(estimate.missing).toContain(words);
     expect(estimate).toMatchObject({ totalUsd: 1.8, expectedUsd: null, worstUsd: null, lines: [{ count: 10 }] });
@@ -135,14 +135,14 @@ describe('an estimate', () => {
     ]);
   });
 
-  it('is refused over the limit and admitted up to it', () => {
+  it('is rejected above the limit and accepted up to it', () => {
     const estimate = estimateCost(tables, [question()]);
     expect(refusedByCost(estimate, 1.8)).toEqual([]);
     expect(refusedByCost(estimate, 1.79)).toMatchObject([{ code: 'QUILT_COST_OVER', hint: expect.stringContaining('--max-cost') }]);
     for (const limit of [0, -1, Number.NaN]) expect(refusedByCost(estimate, limit)).toMatchObject([{ code: 'QUILT_COST_OVER' }]);
   });
 
-  it('has the worst beside the expected: every machine until its own end, with the traffic that is planned', () => {
+  it('includes a worst case in which every instance runs until its expiry, with the planned traffic', () => {
     const asked = question({ address: 'ephemeral' }, { endpoints: 1000, lateS: 2400, lifeS: 7200 });
     expect(estimateCost(tables, [asked])).toMatchObject({
       expectedUsd: 1.8 + 0.1 + 5.175,
@@ -151,7 +151,7 @@ describe('an estimate', () => {
     });
   });
 
-  it('pays for disks where they have a price, and says so where they have none', () => {
+  it('includes disks that have a price, and reports those that do not', () => {
     const [region] = parsed.value.regions;
     if (region === undefined) throw new Error('no region');
     const withDisks = { ...parsed.value, diskGB: 73, regions: [{ ...region, diskUsdPerGBMonth: 0.1 }] };
@@ -164,7 +164,7 @@ describe('an estimate', () => {
     ]);
   });
 
-  it('has the credits of burstable types at their most, so that a limit holds', () => {
+  it('includes the maximum CPU credit charge of burstable types, so that a limit holds', () => {
     const order = {
       region: 'eu-central-1',
       machineTypes: ['t3.medium'],
@@ -177,11 +177,11 @@ describe('an estimate', () => {
     const listed = aws?.machines.find(({ region, machineType }) => region === order.region && machineType === 't3.medium');
     const { lines, notes } = estimateCost(knownPrices(), [asked]);
     expect(lines[0]?.machinesUsd).toBeCloseTo((listed?.onDemandUsdPerHour ?? Number.NaN) + 2 * 0.05, 6);
-    expect(notes.join()).toContain('CPU credits of t3.medium are in it at their most: 0.10 USD');
+    expect(notes.join()).toContain('includes the maximum CPU credit charge for t3.medium: 0.10 USD');
     expect(machineRate(knownPrices(), asked)?.usdPerHour).toBeGreaterThan((listed?.onDemandUsdPerHour ?? Number.NaN) + 0.1);
   });
 
-  it('tells how old its prices are', () => {
+  it('reports the age of its prices', () => {
     const noteOn = (day: string): string | undefined => estimateCost(tables, [question()], Date.parse(day)).notes[0];
     expect(noteOn('2026-02-10')).toBe('prices of nimbus here as of 2026-01-31');
     expect(noteOn('2026-03-15')).toBe('prices of nimbus here as of 2026-01-31, 1 month old');
@@ -192,19 +192,21 @@ describe('an estimate', () => {
 describe('a limit', () => {
   const late = question({}, { lateS: 3600 });
 
-  it('pays for a run that begins as late as it may', () => {
+  it('must cover a run that starts as late as allowed', () => {
     const estimate = estimateCost(tables, [late]);
     expect(refusedByCost(estimate, 3.6)).toEqual([]);
     expect(refusedByCost(estimate, 3.5)).toMatchObject([{ code: 'QUILT_COST_OVER', hint: expect.stringContaining('--join-within') }]);
   });
 
-  it('pays for spot machines at the price on demand', () => {
+  it('must cover spot instances at the on-demand price', () => {
     const spot = question({ markets: ['spot'] });
-    expect(refusedByCost(estimateCost(tables, [spot]), 1.7)).toMatchObject([{ message: expect.stringContaining('spot ones') }]);
+    expect(refusedByCost(estimateCost(tables, [spot]), 1.7)).toMatchObject([
+      { message: expect.stringContaining('spot instances cost the on-demand price') },
+    ]);
     expect(lifeWithinS(tables, [spot], { usdMax: 1.8, lifeSMax: 7200 })).toBe(1800);
   });
 
-  it('bounds how long machines may be there, so that it is the worst case', () => {
+  it('caps the instance lifetime, so that the worst case stays within it', () => {
     const lifeS = lifeWithinS(tables, [late], { usdMax: 4, lifeSMax: 7200 });
     expect(lifeS).toBe(4000);
     expect(estimateCost(tables, [{ ...late, lifeS }]).worstUsd).toBeLessThanOrEqual(4);
@@ -213,7 +215,7 @@ describe('a limit', () => {
   });
 });
 
-describe("a vendor's public list", () => {
+describe("a provider's public price list", () => {
   const machine = { region: 'here', vcpus: 2, memoryGiB: 4, networkGbitS: 3, onDemandUsdPerHour: 0.5 };
   const listed: PublicPrices = {
     asOf: '2026-06-01',
@@ -225,7 +227,7 @@ describe("a vendor's public list", () => {
     ],
   };
 
-  it('takes the place of what the table had of the region, and what is new there is never chosen by itself', () => {
+  it("replaces the region's prices, and its new types are never selected automatically", () => {
     const merged = withPublicPrices(parsed.value, 'here', listed);
     expect(merged.regions).toEqual([{ region: 'here', asOf: '2026-06-01', egressUsdPerGB: 0.2, addressUsdPerHour: 0.02 }]);
     expect(merged.machines).toEqual([
@@ -239,7 +241,7 @@ describe("a vendor's public list", () => {
     ]);
   });
 
-  it('gives a region that had none its prices, but not without those of traffic', () => {
+  it('adds prices for a new region, but only together with traffic prices', () => {
     const there = withPublicPrices(parsed.value, 'there', listed);
     expect(estimateCost(new Map([['nimbus', there]]), [question({ region: 'there' })]).expectedUsd).toBeCloseTo(2.5, 12);
     const { egressUsdPerGB: _none, ...rest } = listed;

@@ -1,4 +1,4 @@
-// Q.931 and TPKT against messages written by hand from the standards.
+// Tests the Q.931 and TPKT codecs against messages written by hand from the standards.
 
 import { describe, expect, it } from 'vitest';
 import { decodeQ931, encodeQ931, Q931_TYPE, type Q931Message } from '../../node/wire/h323/q931.ts';
@@ -22,7 +22,7 @@ describe('Q.931', () => {
     ['28 01 41 28 01 42', { display: 'A', others: [other(0, 0x28, '42')] }],
     ['08 01 80', { others: [other(0, 0x08, '80')] }],
     ['9e 7e 01 05', { others: [other(6, 0x7e, '05')] }],
-  ])('reads and writes %s', (elements, fields) => {
+  ])('decodes and encodes %s', (elements, fields) => {
     expect(decodeQ931(withHead(elements))).toEqual({ ok: true, value: { ...head, ...fields } });
     expect(concat(encodeQ931({ ...head, ...fields }))).toEqual(withHead(elements));
   });
@@ -32,11 +32,11 @@ describe('Q.931', () => {
     ['a cause with recommendation and diagnostic', '08 04 00809001', { cause: { value: 16, location: 0 } }],
     ['a shift for one element', '9e 28 00 28 01 41', { display: 'A', others: [other(6, 0x28, '')] }],
     ['a locking shift', '96 28 00 28 01 41', { others: [other(6, 0x28, ''), other(6, 0x28, '41')] }],
-  ])('reads %s', (_, elements, fields) => {
+  ])('decodes %s', (_, elements, fields) => {
     expect(decodeQ931(withHead(elements))).toEqual({ ok: true, value: { ...head, ...fields } });
   });
 
-  it('cuts a long display between characters', () => {
+  it('truncates a long display at a character boundary', () => {
     expect(decodeQ931(encodeQ931({ ...head, display: '会'.repeat(100) }))).toMatchObject({ value: { display: '会'.repeat(26) } });
   });
 
@@ -46,7 +46,7 @@ describe('Q.931', () => {
     ['truncated', withHead('7e ffff 05')],
     ['not-q931', hex('09 02 0001 05')],
     ['too-large', withHead('a1'.repeat(65))],
-  ])('refuses as %s', (kind, bytes) => {
+  ])('rejects as %s', (kind, bytes) => {
     expect(decodeQ931(bytes)).toMatchObject({ failure: { kind } });
   });
 });
@@ -57,7 +57,7 @@ describe('TPKT', () => {
     return { framer: new TpktFramer({ onPacket: (payload) => packets.push(concat(payload)) }), packets };
   }
 
-  it('finds packets in pieces of any size that are overwritten afterwards, and passes over keep-alives', () => {
+  it('reassembles packets from reused chunks of any size, and skips keep-alives', () => {
     const stream = hex('03000006 0102 03000004 03000005 03');
     expect(concat(encodeTpkt([hex('0102'), hex(''), hex('03')]))).toEqual(stream);
     for (let size = 1; size <= stream.length; size++) {
@@ -74,7 +74,7 @@ describe('TPKT', () => {
   it.each([
     ['48545450', 'not-tpkt'],
     ['03000000', 'invalid'],
-  ])('is dead after the header %s', (header, kind) => {
+  ])('fails permanently after the header %s', (header, kind) => {
     const { framer, packets } = listening();
     expect(framer.push(hex(`03000005 01 ${header}`))?.kind).toBe(kind);
     expect(framer.push(hex('03000005 02'))?.kind).toBe(kind);

@@ -1,5 +1,5 @@
-// `reap --watch` over clouds in memory and a clock that the test moves: what is past its time is ended and told, what is
-// within it never, and a vendor that fails keeps neither the others nor the next look from it.
+// Tests `reap --watch` with in-memory clouds and a manual clock. Expired runs are terminated and reported, and
+// unexpired runs are never touched. A failing provider blocks neither the other providers nor the next scan.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -48,7 +48,7 @@ const order = (runId: string, expiresWallMs: number): LaunchOrder => ({
   wallMsMax: 60_000,
 });
 
-/** Looks `looks` times, `EVERY_MS` apart; `before` comes before each, counted from 0. Answers what was said, by look. */
+/** Runs `scans` scans, `EVERY_MS` apart, and calls `before` with the zero-based index of each. Returns the messages of each scan. */
 async function watched(clouds: Readonly<Record<string, MemoryCloud>>, looks: number, before = (_look: number): void => {}) {
   const said: ReapEvent[][] = [[]];
   const stop = new AbortController();
@@ -57,7 +57,7 @@ async function watched(clouds: Readonly<Record<string, MemoryCloud>>, looks: num
     const cloud = clouds[name];
     if (cloud === undefined) return fail({ code: 'QUILT_CLOUD_CREDENTIALS', message: `no credentials for ${name}` });
     const fleet = { clouds: new Map([[name, cloud]]), journal: journals, sleep: async () => {}, wallNowMs: () => START };
-    return ok({ fleet, cloudOf: () => cloud, typeOf: () => expect.fail('nobody asks for the type') });
+    return ok({ fleet, cloudOf: () => cloud, typeOf: () => expect.fail('typeOf must not be called') });
   };
   before(0);
   await watchRuns(
@@ -70,7 +70,7 @@ async function watched(clouds: Readonly<Record<string, MemoryCloud>>, looks: num
       say: (event) => void said.at(-1)?.push(event),
       async sleep(ms) {
         expect(ms).toBe(EVERY_MS);
-        // What is being ended has the time until the next look.
+        // Let pending terminations finish before the next scan.
         await new Promise((resume) => setImmediate(resume));
         if (said.length === looks) stop.abort(new Error('enough'));
         stop.signal.throwIfAborted();
@@ -85,7 +85,7 @@ async function watched(clouds: Readonly<Record<string, MemoryCloud>>, looks: num
 
 const runsIn = ({ machines }: MemoryCloud): string[] => [...new Set([...machines.values()].map(({ runId }) => runId))];
 
-it('ends what is past its time at each look, and nothing that is within it', async () => {
+it('terminates expired runs on each scan, and no others', async () => {
   const clouds = { one: memoryCloud({ capacity: 9 }), two: memoryCloud({ capacity: 9 }) };
   await clouds.one.launch(order('rold', START - CLOCK_SLACK_MS), never);
   await clouds.one.launch(order('rsoon', START), never);
@@ -95,10 +95,10 @@ it('ends what is past its time at each look, and nothing that is within it', asy
   expect(seen).toEqual([['rold', 'rsoon', 'rlong'], ['rsoon', 'rlong'], ['rlong']]);
   expect(said[0]).toContain('run rold: nothing is left in one here');
   expect(said[1]).toContain('run rsoon: nothing is left in one here');
-  expect(said.flat().filter((sentence) => sentence.startsWith('run rlong is left alone'))).toHaveLength(3);
+  expect(said.flat().filter((sentence) => sentence.startsWith('run rlong is skipped'))).toHaveLength(3);
 });
 
-it('ends recorded runs where no place is named for them, and then forgets them', async () => {
+it('terminates recorded runs in regions that were not specified, then removes their records', async () => {
   const clouds = { one: memoryCloud({ capacity: 9 }), two: memoryCloud({ capacity: 9 }), three: memoryCloud({ capacity: 9 }) };
   await clouds.three.launch(order('r3', START), never);
   journals.write({ runId: 'r3', expiresWallMs: START, places: [{ cloud: 'three', region: 'here' }] });
@@ -106,7 +106,7 @@ it('ends recorded runs where no place is named for them, and then forgets them',
   expect([runsIn(clouds.three), journals.read().records]).toEqual([[], []]);
 });
 
-it("does not take another account's empty list for the end of a run, and ends it with the right one", async () => {
+it('does not treat an empty list from another account as a terminated run, and terminates it with the right account', async () => {
   const account111 = memoryCloud({ capacity: 9, account: '111' });
   await account111.launch(order('r3', START), never);
   const record = { runId: 'r3', expiresWallMs: START, places: [{ cloud: 'three', region: 'here', account: '111' }] };
@@ -117,14 +117,14 @@ it("does not take another account's empty list for the end of a run, and ends it
     three: memoryCloud({ capacity: 9, account: '222' }),
   };
   const [said] = await watched(clouds, 1);
-  const message = 'three here: this was launched in the account 111, and these credentials are of 222';
-  expect(said).toContain(`${message} (give the credentials of 111: no others find its machines)`);
+  const message = 'three here: the run was launched in account 111, but these credentials belong to 222';
+  expect(said).toContain(`${message} (use the credentials of 111; only they can find its instances)`);
   expect(journals.read().records).toEqual([record]);
   await watched({ ...clouds, three: account111 }, 1);
   expect([runsIn(account111), journals.read().records]).toEqual([[], []]);
 });
 
-it('says what a vendor refuses, ends machines elsewhere, and comes again', async () => {
+it('reports a provider error, terminates instances elsewhere, and retries on the next scan', async () => {
   const one = memoryCloud({ capacity: 9 });
   const two = memoryCloud({ capacity: 9 });
   await one.launch(order('r1', 0), never);
@@ -136,7 +136,7 @@ it('says what a vendor refuses, ends machines elsewhere, and comes again', async
   });
   expect(said[0]).toContain('no credentials for one');
   expect(said[0]).toContain('run r2: nothing is left in two here');
-  expect(said[1]).toEqual(['one here: the cloud broke', 'looked at two here: nothing there is marked as made by quilt-swarm']);
+  expect(said[1]).toEqual(['one here: the cloud broke', 'scanned two here: no resources are tagged by quilt-swarm']);
   expect(said[2]).toContain('run r1: nothing is left in one here');
   expect([runsIn(one), runsIn(two)]).toEqual([[], []]);
 });

@@ -1,6 +1,6 @@
-// Receive statistics against RFC 3550: what becomes of each packet (A.1), expected and lost over wraps (A.3), jitter
-// (A.8), and beyond the RFC duplicates, disorder and gaps. Rows are sequence numbers as they come; times are 20 ms
-// apart unless a test is about time.
+// Tests receive statistics against RFC 3550: sequence validation (A.1), expected and lost counts across wraparounds
+// (A.3), and jitter (A.8). Also covers duplicates, reordering and gaps. Table rows list sequence numbers in arrival
+// order, 20 ms apart unless the test is about timing.
 
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
@@ -31,7 +31,7 @@ beforeEach(() => {
   table.open(ROW, 8_000);
 });
 
-/** The packet as a sender with a steady clock numbers it; arrives when it is due. */
+/** Receives a packet that has a regular timestamp and arrives on time. */
 const receive = (sequence: number): number => table.receive(ROW, sequence & 0xffff, (index * 160) | 0, index++ * 20, true);
 const receiveAll = (sequences: readonly number[]): number[] => sequences.map(receive);
 const range = (from: number, count: number): number[] => Array.from({ length: count }, (_, at) => from + at);
@@ -42,14 +42,19 @@ const figures = () => ({
   duplicates: table.duplicates(ROW),
 });
 
-describe('what becomes of a packet (A.1)', () => {
+describe('sequence validation (A.1)', () => {
   it.each([
     ['two in sequence are valid, and both count', [7, 8, 9], 'pV.', { expected: 3, received: 3 }],
     ['the second may be the first after the wrap', [65_535, 0, 1], 'pV.', { expected: 3, received: 3 }],
     ['loss', [1, 2, 4, 7], 'pV..', { expected: 7, received: 4 }],
-    ['disorder is no loss', [1, 2, 5, 4, 3, 6], 'pV.RR.', { expected: 6, received: 6, reordered: 2 }],
-    ['disorder over the wrap', [65_533, 65_534, 1, 65_535, 0], 'pV.RR', { expected: 5, received: 5, reordered: 2 }],
-    ['what overtook the first packets widens what is expected', [10, 11, 9, 8], 'pVRR', { expected: 4, received: 4, reordered: 2 }],
+    ['reordering is not loss', [1, 2, 5, 4, 3, 6], 'pV.RR.', { expected: 6, received: 6, reordered: 2 }],
+    ['reordering across the wraparound', [65_533, 65_534, 1, 65_535, 0], 'pV.RR', { expected: 5, received: 5, reordered: 2 }],
+    [
+      'late packets from before the first one increase the expected count',
+      [10, 11, 9, 8],
+      'pVRR',
+      { expected: 4, received: 4, reordered: 2 },
+    ],
     ['duplicates, of the newest and of older ones', [1, 2, 2, 3, 1, 3], 'pVD.DD', { expected: 3, received: 3, duplicates: 3 }],
     ['a duplicate of one that was reordered', [1, 2, 4, 3, 3], 'pV.RD', { expected: 4, received: 4, reordered: 1, duplicates: 1 }],
   ])('%s', (_name, sequences, outcomes, expected) => {
@@ -57,27 +62,27 @@ describe('what becomes of a packet (A.1)', () => {
     expect(figures()).toMatchObject({ reordered: 0, duplicates: 0, ...expected });
   });
 
-  it('stays on probation until two follow each other', () => {
+  it('stays on probation until two packets are consecutive', () => {
     expect(receiveAll([5, 9, 3, 4])).toEqual([ON_PROBATION, PROBATION_FAILED, PROBATION_FAILED, VALIDATED]);
     expect(figures()).toMatchObject({ expected: 2, received: 2 });
     expect(table.highestSequence(ROW)).toBe(4);
   });
 
-  it('takes a step forward for loss, up to the dropout', () => {
+  it('treats a forward jump as loss, up to the dropout limit', () => {
     receiveAll([0, 1]);
     expect(receive(DROPOUT_MAX)).toBe(A);
     expect(receive(2 * DROPOUT_MAX)).toBe(OUT_OF_RANGE);
     expect(figures()).toMatchObject({ expected: DROPOUT_MAX + 1, received: 3 });
   });
 
-  it('takes a jump for another beginning when the next packet follows it, and keeps what was lost before', () => {
+  it('treats a large jump as a restart when the next packet follows it, and keeps the earlier loss', () => {
     receiveAll([0, 1, 3]);
     expect(receiveAll([30_000, 4, 30_002, 30_003, 30_004])).toEqual([OUT_OF_RANGE, A, OUT_OF_RANGE, RESTARTED, A]);
     expect(figures()).toMatchObject({ expected: 5 + 2, received: 4 + 2 });
     expect(table.highestSequence(ROW)).toBe(30_004);
   });
 
-  it('knows duplicates up to the window, and calls what is older too late', () => {
+  it('detects duplicates within the window, and classifies older packets as too late', () => {
     receiveAll([1_000, 1_001, 1_002 + WINDOW]);
     expect(receiveAll([1_003, 1_003, 1_002, 1_003 + WINDOW - MISORDER_MAX])).toEqual([REORDERED, DUPLICATE, TOO_LATE, TOO_LATE]);
     expect(receive(1_002 + WINDOW - MISORDER_MAX)).toBe(OUT_OF_RANGE);
@@ -100,7 +105,7 @@ describe('expected and lost (A.3)', () => {
     expect(table.highestSequence(ROW)).toBe(60_000 + count - 2);
   });
 
-  it('goes on counting through another SSRC, whose numbers say nothing about loss', () => {
+  it('keeps counting across an SSRC change without counting the jump as loss', () => {
     receiveAll([1, 2, 4]);
     table.restart(ROW);
     expect(table.isValid(ROW)).toBe(false);
@@ -108,7 +113,7 @@ describe('expected and lost (A.3)', () => {
     expect(figures()).toMatchObject({ expected: 8, received: 6 });
   });
 
-  it('begins a row anew for another stream, and leaves other rows alone', () => {
+  it('resets a row for a new stream without affecting other rows', () => {
     table.open(ROW + 1, 8_000);
     table.receive(ROW + 1, 1, 0, 0, true);
     table.receive(ROW + 1, 2, 160, 20, true);
@@ -120,7 +125,7 @@ describe('expected and lost (A.3)', () => {
 });
 
 describe('jitter (A.8)', () => {
-  /** The RFC's own lines. */
+  /** The reference algorithm from the RFC. */
   function jitterOf(packets: readonly { readonly timestamp: number; readonly atMs: number }[]): number {
     let jitter = 0;
     for (const [at, { timestamp, atMs }] of packets.entries()) {
@@ -132,19 +137,19 @@ describe('jitter (A.8)', () => {
     return jitter;
   }
 
-  it('is 0 for steady packets, whatever their first timestamp, also over its wrap', () => {
+  it('is 0 for evenly spaced packets, including across a timestamp wraparound', () => {
     for (let at = 0; at < 100; at++) table.receive(ROW, at, (0xffff_f000 + at * 160) | 0, at * 20, true);
     expect(table.jitterMs(ROW)).toBeCloseTo(0, 9);
   });
 
-  it('is what the formula of the RFC makes of uneven packets', () => {
+  it("matches the RFC's formula for unevenly spaced packets", () => {
     const packets = range(0, 200).map((at) => ({ timestamp: at * 160, atMs: at * 20 + ((at * 7_919) % 23) }));
     for (const [at, { timestamp, atMs }] of packets.entries()) table.receive(ROW, at, timestamp, atMs, true);
     expect(table.jitterTicks(ROW)).toBeCloseTo(jitterOf(packets), 9);
     expect(table.jitterMs(ROW)).toBeCloseTo(jitterOf(packets) / 8, 9);
   });
 
-  it('leaves telephone-events out, and a timestamp that begins elsewhere', () => {
+  it('ignores telephone-events and timestamp discontinuities', () => {
     receiveAll(range(0, 10));
     for (const at of [10, 11, 12]) table.receive(ROW, at, 1_600, at * 20, false);
     table.receive(ROW, 13, 13 * 160, 13 * 20, true);
@@ -169,7 +174,7 @@ describe('gaps', () => {
     ['10 ms', 10, 60],
     ['20 ms', 20, 60],
     ['60 ms', 60, 180],
-  ])('of audio with packets of %s are longer than three of them and than 60 ms', (_name, packetMs, limitMs) => {
+  ])('in audio with %s packets must exceed both three packet times and 60 ms', (_name, packetMs, limitMs) => {
     const packets = steady(20, packetMs);
     const last = packets[19]!;
     const withSilence = (silenceMs: number) => [...packets, { timestamp: last.timestamp + packetMs * 8, atMs: last.atMs + silenceMs }];
@@ -177,7 +182,7 @@ describe('gaps', () => {
     expect(gapsOf(withSilence(limitMs + 1), 8_000)).toEqual([limitMs + 1]);
   });
 
-  it('of video are none between the packets of a frame or between frames, each up to 15 ms late', () => {
+  it('in video are not reported within or between frames that are up to 15 ms late', () => {
     const { packets, cycleMs, cycleTicks } = profileScript('video-150k');
     const sent = range(0, 30).flatMap((cycle) =>
       packets.map(({ dueMs, timestamp }, at) => ({

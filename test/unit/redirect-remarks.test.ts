@@ -1,4 +1,4 @@
-// What a run says of pages that redirects led to: the login that nobody passed, and the page behind a single address.
+// Tests the warnings about redirects: requests that end at a login page, and a single URL that redirects to another page.
 
 import { expect, it } from 'vitest';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';
@@ -6,7 +6,7 @@ import { isLoginPage, redirectRemarks } from '../../node/report/redirect-remarks
 import { createStatistics } from '../../node/report/stats.ts';
 import { makeWindow } from '../support/windows.ts';
 
-/** Each request of a group 100 times, with where so many of them were led. */
+/** Records each request 100 times, `count` of them redirected to `to`, and returns the warnings. */
 function remarksFor(requests: Readonly<Record<string, readonly [to: string, count: number] | null>>): string[] {
   const statistics = createStatistics();
   const recorder = statistics.tagged({ group: 'people' });
@@ -24,12 +24,12 @@ function remarksFor(requests: Readonly<Record<string, readonly [to: string, coun
 it.each<[string, Parameters<typeof remarksFor>[0], string[]]>([
   ['nothing was redirected', { 'GET /': null }, []],
   [
-    'a single address leads to another',
+    'a single URL redirects to another',
     { 'GET /': ['http://h/home', 100] },
     ['GET / redirects to http://h/home, and the metrics describe that page (people)'],
   ],
   [
-    'a single address leads to a login',
+    'a single URL redirects to a login page',
     { 'GET /': ['http://h/login', 100] },
     [
       'GET / redirects to http://h/login, and the metrics describe that page, which looks like a login page: the endpoints were probably not logged in (people)',
@@ -40,14 +40,14 @@ it.each<[string, Parameters<typeof remarksFor>[0], string[]]>([
     { 'GET /': null, 'GET /me': ['http://h/users/sign_in', 100] },
     ['GET /me redirects to http://h/users/sign_in, which looks like a login page: the endpoints were probably not logged in (people)'],
   ],
-  ['a journey is led on as it should be', { 'GET /': null, 'POST /order': ['http://h/thanks', 100] }, []],
-  ['a journey logs in itself', { 'GET /': ['http://h/login', 100], 'POST /login': ['http://h/home', 100] }, []],
-  ['it happened once in a while', { 'GET /': ['http://h/home', 1] }, []],
+  ['a journey follows an expected redirect', { 'GET /': null, 'POST /order': ['http://h/thanks', 100] }, []],
+  ['a journey performs its own login', { 'GET /': ['http://h/login', 100], 'POST /login': ['http://h/home', 100] }, []],
+  ['a redirect is rare', { 'GET /': ['http://h/home', 1] }, []],
 ])('%s', (_, requests, wanted) => {
   expect(remarksFor(requests)).toEqual(wanted);
 });
 
-it('knows a login by its address', () => {
+it('recognizes a login page by its URL', () => {
   const are = ['/login', '/wp-login.php?x=1', '/Account/LogOn', '/oauth2/authorize', '/auth', '/sessions/session/new'];
   const areNone = ['/', '/blog/insights', '/cataloginfo', '/authors', '/home?next=/login', '/signing'];
   expect([...are, ...areNone].filter(isLoginPage)).toEqual(are);

@@ -1,4 +1,5 @@
-// A report says what its folder shows, and no more: of facts that are gone, of seconds that nobody knows, of single requests.
+// Tests that a report claims no more than its run folder supports when facts are missing, seconds have no data, or only
+// individual requests change.
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -30,7 +31,7 @@ const facts: SummaryFacts = {
 
 type Later = Partial<Record<'homeMs' | 'payMs' | 'firstMs' | 'bitrate' | 'offMs', number>>;
 
-/** `later`: what is different in the second half. */
+/** `later` overrides values in the second half of the run. */
 const recordsOf = (node: string, later: Later = {}): Uint8Array[] =>
   Array.from({ length: SECONDS }, (_, second) => {
     const { homeMs = 40, payMs = 40, firstMs = 2, bitrate = 1, offMs = 0 }: Later = second < SECONDS / 2 ? {} : later;
@@ -63,7 +64,7 @@ async function read(folder: string, windowsMax = 100) {
   return { ...analysis, words: words.join('\n') };
 }
 
-it('puts a run whose coordinator was killed together from what its nodes kept', async () => {
+it('rebuilds a run whose coordinator was killed from the data of its nodes', async () => {
   const folder = write([...ofA.slice(0, 9), ...ofB.slice(0, 9)], null);
   const alone = { ...facts, end: 'coordinator-lost', madeAloneBy: 'a', missing: [{ node: 'b', from: 1, to: null }] } as const;
   const place = write(ofA, alone, join(folder, 'nodes/a/report'));
@@ -89,13 +90,13 @@ it('keeps the verdict of a run whose facts are damaged', async () => {
 
 it.each([
   ['windows are missing', ofB.toSpliced(8, 8)],
-  ['a clock leapt', recordsOf('b', { offMs: 8000 })],
+  ['a clock jumped', recordsOf('b', { offMs: 8000 })],
   ['a clock was off', recordsOf('b', { offMs: 3_600_000 })],
-])('knows neither load nor throughput where %s', async (_how, records) => {
+])('reports load and throughput as unknown when %s', async (_how, records) => {
   expect(await read(write([...ofA, ...records]))).toMatchObject({ changes: [], words: expect.stringContaining('it is unknown whether') });
 });
 
-it('knows both where a node was lost', async () => {
+it('reports load and throughput when a node was lost', async () => {
   const nodes = facts.nodes.with(1, { ...facts.nodes[1]!, state: 'lost' });
   const folder = write([...ofA, ...ofB.slice(0, 12)], { ...facts, nodes, missing: [{ node: 'b', from: 13, to: null }] });
   expect(await read(folder)).toMatchObject({ changes: [{ aspect: 'throughput' }], words: expect.stringContaining('no node ran') });
@@ -106,10 +107,10 @@ it.each<[Later, string[]]>([
   [{ payMs: 200, homeMs: 190 }, ['http_req_duration p50 of viewers']],
   [{ firstMs: 0, bitrate: 0.982 }, []],
   [{ bitrate: 0.9 }, ['rtp_bitrate p50 of viewers']],
-])('tells a step to %o as %j', async (later, told) => {
+])('reports a step to %o as %j', async (later, told) => {
   expect((await read(write(recordsOf('a', later)))).changes.map(({ what }) => what)).toEqual(told);
 });
 
-it('gives single requests up in a large run', async () => {
+it('skips per-request analysis in a large run', async () => {
   expect((await read(write(recordsOf('a', { payMs: 200 })), SECONDS - 1)).changes).toEqual([]);
 });

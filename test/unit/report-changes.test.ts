@@ -1,4 +1,4 @@
-// The biggest changes of a run: what is one, what is none, and which event is named beside it.
+// Tests the detection of a run's biggest changes: what counts as a change, and which event is reported with it.
 
 import { expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -27,36 +27,36 @@ it.each<[string, (second: number) => Second]>([
   ['one slow second', (second) => ({ ms: second === 99 ? 900 : 40 })],
   ['a stray error', (second) => ({ errors: second === 99 ? 1 : 0 })],
   ['a ramp', (second) => ({ planned: Math.min(second, 100, 300 - second) })],
-  ['stairs with their share of errors', (second) => (second < 150 ? { errors: 10 } : { planned: 300, errors: 30 })],
-])('%s is no change', (_, at) => expect(told(at)).toEqual([]));
+  ['a load step with proportional errors', (second) => (second < 150 ? { errors: 10 } : { planned: 300, errors: 30 })],
+])('%s is not a change', (_, at) => expect(told(at)).toEqual([]));
 
 it.each([0, 1, 7])('a run of %i seconds has none', (length) => expect(told((second) => ({ ms: 10 ** second }), [], length)).toEqual([]));
 
-it('tells a short incident in an hour once, with its end and its fault', () => {
+it('reports a short incident in an hour once, with its end and its fault', () => {
   const fault = { atMs: 1_999_500, level: 'warning', kind: 'fault', text: 'the store is gone' } as const;
   const changes = told((second) => (second >= 2000 && second < 2006 ? { ms: 400, perS: 100, errors: 80 } : {}), [fault], 3600);
   expect(changes).toMatchObject([{ aspect: 'errors', atMs: 2_000_000, untilMs: 2_006_000, isWorse: true, nearest: { text: fault.text } }]);
 });
 
-it('tells the three biggest of four', () => {
+it('reports the three biggest of four changes', () => {
   const changes = told((second) => ({ ms: [40, 80, 40, 400, 40, 60, 40, 200, 40, 40][Math.floor(second / 30)]! }));
   expect(changes.map(({ atMs, nearest }) => [atMs, nearest])).toEqual([90_000, 210_000, 30_000].map((atMs) => [atMs, null]));
 });
 
-it('names the step of the ramp that made it slow', () => {
+it('names the load step that increased the latency', () => {
   const changes = told((second) => (second < 150 ? {} : { planned: 200, ms: 90 }));
   expect(changes).toMatchObject([{ aspect: 'latency', atMs: 150_000, nearest: { text: 'the load of g0 rises from 100 to 200' } }]);
 });
 
-it('finds throughput that breaks in under a rising load', () => {
+it('detects a throughput drop under rising load', () => {
   const changes = told((second) => ({ planned: 50 + second, perS: (50 + second) * (second < 200 ? 5 : 3) }));
   expect(changes).toMatchObject([{ aspect: 'throughput', atMs: 200_000, isWorse: true }]);
 });
 
-it('tells a leak once', () => {
+it('reports a gradual degradation once', () => {
   expect(told((second) => ({ ms: 40 + Math.max(0, second - 100) }))).toMatchObject([{ aspect: 'latency', isWorse: true }]);
 });
 
-it('takes the end of the plan for no step of the ramp', () => {
+it('does not treat the end of the plan as a load step', () => {
   expect(told((second) => ({ planned: second < 299 ? 100 : 80, ms: second < 296 ? 40 : 400 }))).toMatchObject([{ nearest: null }]);
 });

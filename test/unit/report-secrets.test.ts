@@ -26,13 +26,13 @@ it.each([
     ['GET /?key=ab', 'GET /?key=a'],
     ['GET /?key=... #2', 'GET /?key=... #1'],
   ],
-])('shows %j as %j, also once more from a baseline', (names, shown) => {
+])('redacts %j to %j, and is idempotent for a baseline', (names, shown) => {
   const once = runWithoutSecrets(runOf(names), secretsAmong({ hookSecret: 'a+b/cdef', region: 'europe', pin: '2' }));
   expect(once).toEqual(runOf(shown));
   expect(runWithoutSecrets(once, [])).toEqual(once);
 });
 
-it('holds a request against its budgets after its key was changed', async () => {
+it('evaluates a request against its budgets after its secret has changed', async () => {
   const budget = parseBudget('http_req_duration{name:GET /cart/second}: p(95)<+10%');
   const allowance = { budgets: budget.ok ? [budget.value] : [], worseMax: 0.1 };
   const base = runWithoutSecrets(runOf(['GET /cart/former']), ['former']);

@@ -1,4 +1,4 @@
-// The figures by request: from the series of a worker's statistics to the rows that people read.
+// Tests per-request statistics, from a worker's series to the rows of the live view and the summary.
 
 import { describe, expect, it } from 'vitest';
 import { endpointType as exec } from '../../node/endpoints/exec/index.ts';
@@ -14,7 +14,7 @@ import { sampleBoardFacts } from '../support/sample-run.ts';
 const types: readonly TypeMetrics[] = [{ type: 'http', metrics: httpMetrics }];
 const HEALTH = { cpuCores: 0, memoryMb: 0, loopDelayMsMax: 0, latenessMsP99: 0, socketDrops: 0, tainted: [] };
 
-/** A second of one node in which `work` was recorded by `group`. */
+/** Adds a one-second window of one node, in which `work` records metrics for `group`. */
 function second(aggregate: Aggregate, number: number, work: (recorder: Recorder) => void, group = 'shop', refused = 0): void {
   const statistics = createStatistics();
   work(statistics.tagged({ group }));
@@ -23,7 +23,7 @@ function second(aggregate: Aggregate, number: number, work: (recorder: Recorder)
   absorb(aggregate, 'node', { number, startMs: number * 1000, durationMs: 1000, series, errors, health: HEALTH, load: [] });
 }
 
-/** So many requests that took so long; the last `failed` of them were refused, and have no latency. */
+/** Records `count` requests that take `ms` each. The last `failed` of them are refused and have no latency. */
 function requests(recorder: Recorder, name: string, count: number, ms: number, failed = 0): void {
   for (let index = 0; index < count; index++) {
     const isFailed = index >= count - failed;
@@ -41,10 +41,10 @@ it('counts requests once where two types share their metrics', () => {
   expect(requestsOf(aggregate, both, 1000)?.rows).toMatchObject([{ name: 'search', count: 5, failed: 1 }]);
 });
 
-describe('the live board by request', () => {
+describe('the live view by request', () => {
   const facts = sampleBoardFacts({ types, elapsedMs: 30_000 });
 
-  it('tells rate, failures and p95 of the last ten seconds that are complete', () => {
+  it('reports the rate, failures and p95 of the last ten complete seconds', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     expect(boardView(aggregate, facts).requests).toBeUndefined();
     for (let number = 1; number <= 30; number++) {
@@ -59,7 +59,7 @@ describe('the live board by request', () => {
     ]);
   });
 
-  it('has no latency of what nobody answered, and rates of the time that there was', () => {
+  it('has no latency for unanswered requests, and computes rates over the elapsed time', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     const early = sampleBoardFacts({ types, t0SwarmMs: 1000 });
     boardView(aggregate, early);
@@ -67,7 +67,7 @@ describe('the live board by request', () => {
     expect(boardView(aggregate, early).requests).toEqual([{ name: 'search', type: 'http', ratePerS: 3, failedPerS: 3, p95Ms: null }]);
   });
 
-  it('has the whole rate from the first second on, wherever in a second the load began', () => {
+  it('has the full rate from the first value on, regardless of when in a second the load started', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     const started = sampleBoardFacts({
       types,
@@ -83,7 +83,7 @@ describe('the live board by request', () => {
     expect(rates).toEqual([...new Array(3).fill([null, null]), ...new Array(9).fill([30, 30])]);
   });
 
-  it('tells of errors while there are any, and of requests that nobody answers', () => {
+  it('reports errors only while they occur, including unanswered requests', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     const [group] = facts.groups.filter(({ type }) => type === 'http');
     const told = () => boardView(aggregate, facts).groups.find((one) => one.group === group?.group);
@@ -95,7 +95,7 @@ describe('the live board by request', () => {
     expect(told()).toMatchObject({ ratePerS: 20, errorsPerS: 0 });
   });
 
-  it('says at once that a target owes answers, and takes no quick connection for one', () => {
+  it('reports overdue responses immediately, and does not count a connection as a response', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     const [group] = facts.groups.filter(({ type }) => type === 'http');
     const troubles = () => boardView(aggregate, facts).troubles.map(({ text }) => text);
@@ -104,13 +104,13 @@ describe('the live board by request', () => {
       recorder.gauge('http_reqs_overdue').set(count);
     };
     for (let number = 1; number <= 9; number++) second(aggregate, number, (recorder) => wait(recorder, 20), group?.group);
-    expect(troubles()).toContain(`${group?.group}: 20 wait for an answer, longer than any before`);
+    expect(troubles()).toContain(`${group?.group}: 20 waiting longer for a response than any request before`);
     expect(boardView(aggregate, facts).groups.find((one) => one.group === group?.group)).toMatchObject({ ratePerS: null, p95Ms: null });
     second(aggregate, 10, (recorder) => wait(recorder, 0), group?.group);
     expect(troubles().filter((text) => text.includes('wait'))).toEqual([]);
   });
 
-  it('keeps a bound when targets invent names, and loses no request', () => {
+  it('limits the rows when there are many names, and still counts every request', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     boardView(aggregate, facts);
     for (let number = 1; number <= 30; number++) {
@@ -128,7 +128,7 @@ describe('the summary by request', () => {
   const NO_LATENCY = { p50: null, p95: null, p99: null, max: null };
   const all = (ms: number) => ({ p50: ms, p95: ms, p99: ms, max: ms });
 
-  it('has the request that fails first, then the most frequent, then the groups of what several groups ask for', () => {
+  it('lists failing requests first, then by frequency, with per-group rows for shared names', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     second(aggregate, 1, (recorder) => {
       requests(recorder, 'search', 50, 20);
@@ -147,7 +147,7 @@ describe('the summary by request', () => {
     });
   });
 
-  it('has fifty, and the others as one whose percentiles are those of all their samples', () => {
+  it('lists fifty requests, and merges the rest into one row with combined percentiles', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     second(aggregate, 1, (recorder) => {
       for (let page = 0; page < 50; page++) requests(recorder, `page ${page}`, 3, 5);
@@ -159,7 +159,7 @@ describe('the summary by request', () => {
     expect(rows.at(-1)).toMatchObject({ name: '2 others', type: '', count: 3, p50: 1, max: 1000 });
   });
 
-  it('is of calls, registrations and methods where telephones call', () => {
+  it('lists calls, registrations and methods for SIP', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     second(aggregate, 1, (recorder) => {
       recorder.counter('sip_calls', { direction: 'out' }).add(3);
@@ -182,7 +182,7 @@ describe('the summary by request', () => {
     ]);
   });
 
-  it('is of the first time that a program measures, by its first tag', () => {
+  it('uses the first duration metric of a program, split by its first tag', () => {
     const metrics = exec.metricsOf!(
       exec.options.parse({
         command: ['probe'],
@@ -202,7 +202,7 @@ describe('the summary by request', () => {
     ]);
   });
 
-  it('is not there where nothing was asked for', () => {
+  it('is absent when there were no requests', () => {
     expect(requestsOf(createAggregate({ isWinner: () => true }), types, 1000)).toBeNull();
   });
 });

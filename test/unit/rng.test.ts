@@ -1,4 +1,4 @@
-// Seeded randomness: the same everywhere, different by key, and uniform enough to place shards with.
+// Tests that seeded randomness is reproducible, independent per key, and uniform enough for shard placement.
 
 import { describe, expect, it } from 'vitest';
 import { createRng, hashInts, hashString, keyedRng, mix32 } from '../../node/base/rng.ts';
@@ -11,18 +11,18 @@ const PINNED = {
 const draw = (count: number, rng: ReturnType<typeof createRng>): number[] => Array.from({ length: count }, () => rng.uint32());
 
 describe('the generator', () => {
-  it('gives this sequence for this seed, on every machine and for ever: runs must replay', () => {
+  it('produces a pinned sequence for a seed, so that runs are reproducible', () => {
     expect(draw(4, createRng(1))).toEqual(PINNED.seed1);
     expect([hashString('quilt'), hashString('quilt', 7), hashInts(1, 2, 3), mix32(1)]).toEqual(PINNED.hashes);
   });
 
-  it('gives other sequences for other seeds and keys, and the order of a key matters', () => {
+  it('produces different sequences for different seeds, keys and key orders', () => {
     const first = [createRng(1), createRng(2), keyedRng(1, 2), keyedRng(2, 1), keyedRng(1, 2, 0)].map((rng) => draw(2, rng).join());
     expect(new Set(first).size).toBe(first.length);
     expect(draw(3, keyedRng(4, 5, 6))).toEqual(draw(3, keyedRng(4, 5, 6)));
   });
 
-  it('draws floats in [0, 1) and integers below their bound, evenly', () => {
+  it('draws uniform floats in [0, 1) and integers below the limit', () => {
     const rng = createRng(42);
     const tenths = new Array<number>(10).fill(0);
     for (let turn = 0; turn < 20_000; turn++) {
@@ -31,7 +31,7 @@ describe('the generator', () => {
       const tenth = rng.below(10);
       tenths[tenth] = (tenths[tenth] ?? 0) + 1;
     }
-    // 2,000 expected in each, standard deviation 42: five of them.
+    // Each bucket expects 2,000 with a standard deviation of 42. Allow five standard deviations.
     for (const count of tenths) expect(Math.abs(count - 2000)).toBeLessThan(212);
   });
 });

@@ -1,5 +1,5 @@
-// RTCP compound packets: what is written is read back, known bytes mean what RFC 3550 (section 6) says, and appendix
-// A.2 decides what is refused.
+// Tests RTCP compound packets: round trips, known byte sequences (RFC 3550, section 6), and validation according to
+// appendix A.2.
 
 import { describe, expect, it } from 'vitest';
 import { parseRtcp, type ReportBlock, type RtcpPacket, writeRtcp } from '../../node/wire/rtcp.ts';
@@ -27,7 +27,7 @@ const sr: RtcpPacket = {
 const rr: RtcpPacket = { type: 'rr', ssrc: 7, reports: [] };
 
 describe('RTCP', () => {
-  it('reads back every kind of part that it writes', () => {
+  it('round-trips every packet type', () => {
     const packets: RtcpPacket[] = [
       sr,
       {
@@ -57,16 +57,16 @@ describe('RTCP', () => {
     const bytes = writeRtcp(packets);
     expect(bytes.length % 4).toBe(0);
     const parsed = parseRtcp(bytes);
-    // Views of a larger buffer and fresh arrays are equal only by their bytes.
+    // Compare as JSON, because buffer views and fresh arrays are equal only in content.
     expect(JSON.stringify(parsed)).toBe(JSON.stringify({ ok: true, packets }));
   });
 
-  it('writes a sender report as the RFC draws it', () => {
+  it('writes a sender report in the layout of the RFC', () => {
     const hex = Buffer.from(writeRtcp([sr])).toString('hex');
     expect(hex).toBe('81c8000ccafebabee000000180000000fffffff0000003e800027100deadbeef40fffffe0001fffe0000001189abcdef00018000');
   });
 
-  it('passes over the profile extension of a report, and takes padding at the end off', () => {
+  it('skips the profile extension of a report and strips trailing padding', () => {
     expect(parseRtcp(bytesOf('80c90002 00000007 11223344'))).toEqual({ ok: true, packets: [rr] });
     expect(parseRtcp(bytesOf('80c90001 00000007 a0cb0002 00000000 00000004'))).toEqual({
       ok: true,
@@ -85,20 +85,20 @@ describe('RTCP', () => {
     ['begins with SDES', '81ca0002 00000007 00000000', 'first-type'],
     ['padding in the first part', 'a0c90002 00000007 00000004', 'padding'],
     ['padding in a part that is not the last', '80c90001 00000007 a1cb0002 00000007 00000004 80cb0000', 'padding'],
-    ['no padding where it is announced', '80c90001 00000007 a1cb0001 00000000', 'padding'],
+    ['a padding bit without padding', '80c90001 00000007 a1cb0001 00000000', 'padding'],
     ['padding longer than the part', '80c90001 00000007 a1cb0001 0000000c', 'padding'],
     ['longer than the packet', '80c90002 00000007', 'length'],
-    ['a rest that is no header', '80c90001 00000007 80', 'length'],
+    ['trailing bytes shorter than a header', '80c90001 00000007 80', 'length'],
     ['fewer report blocks than counted', '81c90001 00000007', 'length'],
-    ['a sender report without its facts', '80c80001 00000007', 'length'],
+    ['a sender report without sender info', '80c80001 00000007', 'length'],
     ['a receiver report without its SSRC', '80c90000 80c90000', 'length'],
     ['APP without a name', '80c90001 00000007 80cc0001 00000007', 'length'],
     ['an SDES chunk without items', '80c90001 00000007 81ca0001 00000007', 'sdes'],
     ['an SDES item beyond its packet', '80c90001 00000007 81ca0002 00000007 01096162', 'sdes'],
-    ['SDES items that nothing ends', '80c90001 00000007 81ca0002 00000007 01026162', 'sdes'],
+    ['unterminated SDES items', '80c90001 00000007 81ca0002 00000007 01026162', 'sdes'],
     ['fewer SSRCs in BYE than counted', '80c90001 00000007 82cb0001 00000007', 'bye'],
     ['a reason beyond its packet', '80c90001 00000007 81cb0002 00000007 09616263', 'bye'],
-  ])('refuses %s', (_name, hex, reason) => {
+  ])('rejects %s', (_name, hex, reason) => {
     expect(parseRtcp(bytesOf(hex))).toEqual({ ok: false, reason });
   });
 });

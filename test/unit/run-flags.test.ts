@@ -1,4 +1,4 @@
-// Whatever starts a run takes the same flags, under the names by which the program reads them.
+// Tests that every command that starts a run accepts the same flags, under the attribute names that the program reads.
 
 import type { Command } from 'commander';
 import { expect, it } from 'vitest';
@@ -11,7 +11,7 @@ it.each<[string, () => Command]>([
   ['run', run],
   ['seed', seed],
   ['launch', launch],
-])('%s takes every flag of a run', (_, command) => {
+])('%s accepts every run flag', (_, command) => {
   const taken = command().options.map((option) => [option.attributeName(), option.flags]);
   for (const [name, { option }] of Object.entries(runFlags())) expect(taken).toContainEqual([name, option.flags]);
 });

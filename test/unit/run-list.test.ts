@@ -1,5 +1,5 @@
-// The list of runs, of folders as runs leave them: one whose processes were all killed came to what its report says,
-// and every run was started at some time.
+// Tests the run list with folders as runs leave them. A run whose processes were all killed gets the outcome of its
+// rebuilt report, and every run has a start time.
 
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ import { createRunList, type RunList } from '../../tools/console/server/run-list
 import { makeWindow } from '../support/windows.ts';
 
 const ID = '2026-11-28T10-00-00-mine';
-/** No process has it: numbers end at 2^22. */
+/** No process can have this PID, because PIDs end at 2^22. */
 const NOBODY = 2 ** 22 + 1;
 
 let root: string;
@@ -37,7 +37,7 @@ function measured(pid: number): void {
   writeFileSync(join(node, 'pid'), `${pid}\n`);
 }
 
-it('has a run whose processes were all killed as its report has it, with its seconds from T0', async () => {
+it('lists a run whose processes were all killed with the outcome of its report and a timeline relative to T0', async () => {
   measured(NOBODY);
   const [row] = list.runs();
   expect(row).toMatchObject({ verdict: 'fail', exitCode: 112, startedWallMs: Date.UTC(2026, 10, 28, 10) });
@@ -47,7 +47,7 @@ it('has a run whose processes were all killed as its report has it, with its sec
   expect(await list.timeline(ID)).toMatchObject({ ok: true, value: { timeline: { atMs: [-1000, 0, 1000] } } });
 });
 
-it('waits for the word of a node that outlived the others', async () => {
+it('reports an unknown verdict while one node is still running', async () => {
   measured(process.pid);
   expect(list.runs()).toMatchObject([{ verdict: 'unknown', exitCode: null }]);
   expect(await list.summary(ID)).toMatchObject({ ok: false });

@@ -1,5 +1,5 @@
-// Small parts of the scaffold that others build on: what a missing system part does to a test, which files a registry
-// holds, where the programs are that a node starts, and what a benchmark's last line says.
+// Tests shared infrastructure: skipping tests when a system dependency is missing, registry scans, the entry paths of
+// child programs, and a benchmark's result line.
 
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -19,8 +19,8 @@ const clockUrl = new URL('../../node/adapters/clock.ts', import.meta.url).href;
 const scratchPath = mkdtempSync(join(tmpdir(), 'quilt-scaffold-'));
 afterAll(() => rmSync(scratchPath, { recursive: true, force: true }));
 
-describe('a needed part', () => {
-  it('changes nothing when it is there', () => {
+describe('a required program', () => {
+  it('has no effect when it is installed', () => {
     const need = needOf([], true);
     expect({ isMissing: need.isMissing, title: need.title('SIPp runs') }).toEqual({ isMissing: false, title: 'SIPp runs' });
   });
@@ -35,7 +35,7 @@ describe('a needed part', () => {
     expect(() => needOf(['sipp'], true)).toThrow(/missing in CI: sipp not found/);
   });
 
-  it('is looked for in PATH and must be a program', () => {
+  it('is searched for in PATH and must be executable', () => {
     expect(findExecutable('sh')).toMatch(/\/sh$/);
     expect(findExecutable('no-such-program-anywhere')).toBeUndefined();
     expect(findExecutable('.')).toBeUndefined();
@@ -43,7 +43,7 @@ describe('a needed part', () => {
 });
 
 describe('a registry scan', () => {
-  it('takes direct children and folders with an index, sorted, without the contract', () => {
+  it('returns direct children and folders with an index, sorted, without the contract file', () => {
     const folder = join(scratchPath, 'endpoints');
     mkdirSync(join(folder, 'rtp'), { recursive: true });
     mkdirSync(join(folder, 'examples'));
@@ -105,11 +105,11 @@ describe('a benchmark', () => {
     [{ reachIs: 'ratio', reach: 1, better: 'higher' }, true],
     [{ reachIs: 'ratio', reach: 1, baseline: null }, false],
     [{ reachIs: 'ratio', reach: 1, baseline: 0 }, false],
-  ] as ReadonlyArray<readonly [Partial<BenchResult>, boolean]>)('judges %j as %j', (changes, isReached) => {
+  ] as ReadonlyArray<readonly [Partial<BenchResult>, boolean]>)('evaluates %j as %j', (changes, isReached) => {
     expect(judged(changes).ok).toBe(isReached);
   });
 
-  it('that measured nothing has no line', () => {
+  it('that measured NaN throws', () => {
     expect(() => resultLine('x', { ...result, figure: Number.NaN })).toThrow(/measured NaN/);
   });
 
@@ -124,8 +124,8 @@ describe('a benchmark', () => {
   });
 });
 
-describe('the surroundings', () => {
-  it('clock: the machine has one monotonic clock, whichever process reads it', () => {
+describe('the system adapters', () => {
+  it('clock: all processes on a machine share one monotonic clock', () => {
     const before = monotonicNowMs();
     const readClock = `import(${JSON.stringify(clockUrl)}).then(({ monotonicNowMs }) => process.stdout.write(String(monotonicNowMs())))`;
     const { stdout } = spawnSync(process.execPath, ['-e', readClock], { encoding: 'utf8' });
@@ -133,7 +133,7 @@ describe('the surroundings', () => {
     expect(Number(stdout)).toBeLessThan(monotonicNowMs());
   });
 
-  it('environment: an empty variable is not set', () => {
+  it('environment: an empty variable counts as unset', () => {
     process.env.QUILT_SCAFFOLD_TEST = '';
     expect(environmentVariable('QUILT_SCAFFOLD_TEST')).toBeUndefined();
     process.env.QUILT_SCAFFOLD_TEST = 'x';

@@ -1,4 +1,4 @@
-// The scenarios that ship, the starters that `new` writes, and the committed JSON Schema: all true against the endpoint
+// Validates the shipped scenarios, the starters that `new` writes, and the committed JSON Schema against the endpoint
 // types of this build.
 
 import { readdirSync, readFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ const faultTypes = await loadFaultTypes();
 const shipped = readdirSync(folder)
   .filter((name) => name.endsWith('.yaml'))
   .sort();
-/** A machine on which every program is installed. */
+/** Mocks a machine on which every program is installed. */
 const files = { ...NO_FILES, commandExists: () => true };
 
 const planOf = (text: string, name: string) => {
@@ -30,7 +30,7 @@ const planOf = (text: string, name: string) => {
 };
 
 describe('shipped scenarios', () => {
-  it('are at least those that the README names', () => {
+  it('include those that the README lists', () => {
     expect(shipped).toEqual(
       expect.arrayContaining([
         'bridge.yaml',
@@ -44,12 +44,12 @@ describe('shipped scenarios', () => {
       ]),
     );
   });
-  it.each(shipped)('%s validates, plans something, and names its schema in the first line', (name) => {
+  it.each(shipped)('%s validates, plans endpoints, and references its schema in the first line', (name) => {
     const text = readFileSync(`${folder}${name}`, 'utf8');
     expect(text.split('\n')[0]).toBe('# yaml-language-server: $schema=./scenario.schema.json');
     expect(planOf(text, name).endpointCount).toBeGreaterThan(0);
   });
-  it.each(['outage-day.yaml', 'zone-loss.yaml'])('%s is allowed by the files for scouts that come with it', async (file) => {
+  it.each(['outage-day.yaml', 'zone-loss.yaml'])('%s is allowed by the shipped scout files', async (file) => {
     const text = readFileSync(`${folder}${file}`, 'utf8');
     const parsed = parseScenario(text, file, { endpointTypes, faultTypes, files });
     const hosts = await readHosts(readdirSync(`${folder}scouts`).map((name) => `${folder}scouts/${name}`));
@@ -70,7 +70,7 @@ describe('the JSON Schema for editors', () => {
   it('is up to date: npm start -- validate --schema > scenarios/scenario.schema.json', () => {
     expect(readFileSync(`${folder}scenario.schema.json`, 'utf8') === editorSchemaText(endpointTypes, faultTypes)).toBe(true);
   });
-  it('knows sections, groups, and the options of each type under its name', () => {
+  it('includes sections, groups, and the options of each endpoint type', () => {
     const schema = JSON.stringify(editorSchema(endpointTypes, faultTypes));
     for (const word of ['"onNodeLoss"', '"sawtooth"', '"delayAbortEval"', '"perMeeting"']) expect(schema).toContain(word);
     for (const { type } of endpointTypes) expect(schema).toContain(`"if":{"properties":{"type":{"const":"${type}"}}}`);

@@ -1,4 +1,5 @@
-// Files that others write too: nothing is written over, and nothing started, that is another text than somebody knew.
+// Tests optimistic concurrency for scenario files: a file that has changed since the client read it is neither
+// overwritten nor started.
 
 import { mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +17,7 @@ afterEach(() => rmSync(root, { recursive: true, force: true }));
 
 const changed = { ok: false, problems: [{ code: 'QUILT_CONSOLE_CHANGED', message: expect.stringContaining('a.yaml has changed') }] };
 
-it('writes over the text that was meant, or over whatever is there when nobody says which', () => {
+it('overwrites only the expected version, or any version if none is given', () => {
   const { save } = createScenarioFolder(root);
   expect(save('a.yaml', 'name: mine\n', versionOf('name: before\n'))).toMatchObject(changed);
   expect(readFileSync(join(root, 'a.yaml'), 'utf8')).toBe('name: theirs\n');
@@ -26,12 +27,12 @@ it('writes over the text that was meant, or over whatever is there when nobody s
   expect(save('a.yaml', 'name: mine\n', versionOf('name: again\n'))).toMatchObject({ ok: false });
 });
 
-it('starts no other text than was meant', async () => {
+it('does not start a file that has changed', async () => {
   const { start } = createCatapult(root);
   expect(await start({ path: 'a.yaml', version: versionOf('name: before\n'), variables: {}, nodes: 1 })).toMatchObject(changed);
 });
 
-it('shows a file that is not UTF-8 as it was written: it is saved from there', () => {
+it('decodes a non-UTF-8 file correctly, so that saving does not corrupt it', () => {
   writeFileSync(join(root, 'a.yaml'), Buffer.from('name: Grüße\n', 'latin1'));
   expect(createScenarioFolder(root).read('a.yaml')).toEqual({ ok: true, value: 'name: Grüße\n' });
 });

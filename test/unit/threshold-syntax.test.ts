@@ -1,4 +1,4 @@
-// The threshold language by tables: what parses to what, and what is refused with which words.
+// Table-driven tests of the threshold syntax: parse results and error messages.
 
 import { describe, expect, it } from 'vitest';
 import { checkExpression, emptyPromise, holds, parseExpression, parseSelector } from '../../node/report/threshold-syntax.ts';
@@ -14,7 +14,7 @@ describe('selectors', () => {
   ])('%s', (text, expected) => {
     expect(parseSelector(text)).toEqual({ ok: true, value: expected });
   });
-  it.each([['9x'], ['x{'], ['x{a}'], ['x{a:}'], ['x{a:1}}'], ['x{a:1,}'], ['x{a:"1" 2,b}'], [''], ['x y']])('refuses %s', (text) => {
+  it.each([['9x'], ['x{'], ['x{a}'], ['x{a:}'], ['x{a:1}}'], ['x{a:1,}'], ['x{a:"1" 2,b}'], [''], ['x y']])('rejects %s', (text) => {
     expect(parseSelector(text)).toMatchObject({ ok: false, problems: [{ code: 'QUILT_THRESHOLD_SYNTAX' }] });
   });
 });
@@ -43,10 +43,10 @@ describe('expressions', () => {
     ['middle<1', "unknown aggregation 'middle'"],
     ['avg(3)<1', 'takes no argument'],
     ['avg<', 'is not a valid threshold'],
-    ['avg<1,000', 'may be 1000 or 1'],
+    ['avg<1,000', 'could mean 1000 or 1'],
     ['avg < 10 furlongs', 'is not a valid threshold'],
     ['avg<1 and max<2', 'is not a valid threshold'],
-  ])('refuses %s', (text, message) => {
+  ])('rejects %s', (text, message) => {
     const result = parseExpression(text);
     expect(result.ok ? 'accepted' : result.problems[0]?.message).toContain(message);
   });
@@ -60,7 +60,7 @@ describe('expressions', () => {
   ])('%s has its unit', (text, limit, unit) => {
     expect(parseExpression(text)).toMatchObject({ value: { limit, unit } });
   });
-  it('takes m for minutes only where it is no slip for ms', () => {
+  it('accepts m for minutes only where it is unlikely to be a typo for ms', () => {
     expect(parseExpression('max<2m', 'fault_recovery')).toMatchObject({ value: { limit: 120_000, unit: 'ms' } });
     expect(parseExpression('max<200m', 'http_req_duration')).toMatchObject({
       problems: [{ hint: 'for a duration, write 200ms or 200min' }],
@@ -88,7 +88,7 @@ describe('kinds', () => {
   });
 });
 
-describe('limits that say nothing', () => {
+describe('meaningless limits', () => {
   it.each([
     ['rate<500', 'rate', 'percent', 'write rate<1%'],
     ['rate<5ms', 'rate', 'percent', 'write rate<1%'],
@@ -100,7 +100,7 @@ describe('limits that say nothing', () => {
   });
 });
 
-describe('limits that hold whatever happens', () => {
+describe('limits that always pass', () => {
   it.each([
     ['rate<1', 'rate', '1 means 100 %, so this fails only at a rate of 100 %'],
     ['rate<100%', 'rate', null],

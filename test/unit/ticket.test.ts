@@ -24,7 +24,7 @@ const encoded = (() => {
   return result.value;
 })();
 
-/** Changes the content and repairs the checksum, as a forger would. */
+/** Modifies the content and recomputes the checksum, as a forger would. */
 function forge(change: (body: Buffer) => void): string {
   const body = Buffer.from(encoded.slice('quilt2-'.length), 'base64url').subarray(0, -4);
   change(body);
@@ -33,7 +33,7 @@ function forge(change: (body: Buffer) => void): string {
 }
 
 describe('a ticket', () => {
-  it('is one line that fits a terminal and carries everything', () => {
+  it('is one line that fits a terminal and round-trips all fields', () => {
     expect(encoded).toMatch(/^quilt2-[A-Za-z0-9_-]+$/);
     expect(encoded.length).toBeLessThanOrEqual(400);
     expect(decodeTicket(encoded, NOW)).toEqual({ ok: true, value: ticket });
@@ -50,22 +50,22 @@ describe('a ticket', () => {
     expect(decodeTicket(textOf(options), NOW)).toEqual({ ok: true, value: { ...ticket, ...options } });
   });
 
-  it('survives line breaks and spaces around it', () => {
+  it('tolerates line breaks and surrounding spaces', () => {
     const broken = `  ${encoded.slice(0, 70)}\r\n${encoded.slice(70, 150)}\n  ${encoded.slice(150)}\n`;
     expect(decodeTicket(broken, NOW)).toEqual({ ok: true, value: ticket });
   });
 
   it.each([
     ['a whole command', (text: string) => `quilt-swarm join ${text} --label region=eu`],
-    ['quotes of an env file', (text: string) => `"${text}"`],
-    ['a mail that was answered', (text: string) => `> ${text.slice(0, 70)}\n> ${text.slice(70)}\n> Best regards`],
+    ['a quoted env file value', (text: string) => `"${text}"`],
+    ['a quoted email reply', (text: string) => `> ${text.slice(0, 70)}\n> ${text.slice(70)}\n> Best regards`],
     ['a sentence', (text: string) => `Take ${text}.`],
-    ['marks that nobody sees', (text: string) => `\ufeff${text}\u200b`],
+    ['invisible characters', (text: string) => `\ufeff${text}\u200b`],
   ])('is found in %s', (_, around) => {
     expect(decodeTicket(around(encoded), NOW)).toEqual({ ok: true, value: ticket });
   });
 
-  it('cut anywhere is damaged, not forged', () => {
+  it('that is truncated at any point is reported as damaged, not forged', () => {
     for (let length = 'quilt2-'.length; length < encoded.length; length++) {
       expect(codeOf(decodeTicket(encoded.slice(0, length), NOW)), `${length}`).toBe('QUILT_TICKET_DAMAGED');
     }
@@ -73,7 +73,7 @@ describe('a ticket', () => {
     expect(codeOf(decodeTicket(encoded + encoded, NOW))).toBe('QUILT_TICKET_DAMAGED');
   });
 
-  it('altered with a repaired checksum is forged', () => {
+  it('that is altered with a valid checksum is reported as forged', () => {
     const expectNodesAt = (body: Buffer): number => body.length - 36;
     expect(
       codeOf(
@@ -107,7 +107,7 @@ describe('a ticket', () => {
     expect(byAnother.ok && codeOf(decodeTicket(byAnother.value, NOW))).toBe('QUILT_TICKET_FORGED');
   });
 
-  it('is good until it expires, and says when it did', () => {
+  it('is valid until it expires, and reports the expiry time', () => {
     expect(codeOf(decodeTicket(encoded, ticket.expiresWallMs - 1))).toBe('ok');
     const result = decodeTicket(encoded, ticket.expiresWallMs);
     expect(codeOf(result)).toBe('QUILT_TICKET_EXPIRED');
@@ -123,7 +123,7 @@ describe('a ticket', () => {
     ['quilt20-abc', 'QUILT_TICKET_VERSION'],
     [`quilt2-${'A'.repeat(100_000)}`, 'QUILT_TICKET_DAMAGED'],
     [`quilt2-${Buffer.alloc(200).toString('base64url')}`, 'QUILT_TICKET_DAMAGED'],
-  ])('%.20s is refused as %s', (text, code) => {
+  ])('%.20s is rejected as %s', (text, code) => {
     expect(codeOf(decodeTicket(text, NOW))).toBe(code);
   });
 
@@ -132,10 +132,10 @@ describe('a ticket', () => {
     ['a short key', { swarmKey: new Uint8Array(31) }],
     ['no seed', { seeds: [] }],
     ['nine seeds', { seeds: Array.from({ length: 9 }, () => '/ip4/1.2.3.4/tcp/1') }],
-    ['nobody expected', { expectNodes: 0 }],
-    ['half a witness', { witnesses: 0.5 }],
-    ['a program of two lines', { program: 'a\nb' }],
-  ])('with %s is not made', (_what, change) => {
+    ['zero expected nodes', { expectNodes: 0 }],
+    ['a fractional witness count', { witnesses: 0.5 }],
+    ['a line break in the program version', { program: 'a\nb' }],
+  ])('with %s cannot be encoded', (_what, change) => {
     expect(codeOf(encodeTicket({ ...ticket, ...change }, operator.sign))).toBe('QUILT_TICKET_CONTENT');
   });
 });

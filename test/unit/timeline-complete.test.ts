@@ -1,5 +1,5 @@
-// Of a run that goes on only those seconds are shown that every node has reported: otherwise each chart would end in a
-// fall that is none.
+// The timeline of a live run shows only the seconds that every node has reported. Otherwise each chart would end in a
+// false drop.
 
 import { expect, it } from 'vitest';
 import { absorb, createAggregate } from '../../node/report/aggregate.ts';
@@ -24,9 +24,9 @@ function aggregateOf(lastS: Readonly<Record<string, number>>) {
 }
 
 it.each([
-  ['all are even', { a: 5, b: 5 }, 5000],
+  ['all nodes are up to date', { a: 5, b: 5 }, 5000],
   ['one is two seconds behind', { a: 5, b: 3 }, 3000],
-  ['one fell behind too far to be waited for', { a: 9, b: 2 }, 9000],
+  ['one is too far behind to wait for', { a: 9, b: 2 }, 9000],
   ['there is one node', { a: 4 }, 4000],
 ])('%s', (_name, lastS, expected) => {
   const aggregate = aggregateOf(lastS);
@@ -38,6 +38,6 @@ it.each([
   expect(groups[0]?.active.at(-1)).toBe(everybody);
 });
 
-it('shows nothing before there is anything', () => {
+it('shows nothing before the first window', () => {
   expect(completeUntilMs(createAggregate({ isWinner: () => true }), 0)).toBe(Number.NEGATIVE_INFINITY);
 });

@@ -1,5 +1,5 @@
-// The run by the second as charts want it: what was planned, group by group and all groups together, errors by cause,
-// latencies by band, also where seconds were merged.
+// Tests the per-second timeline for charts: planned load, metrics per group and overall, errors by cause, and latency
+// buckets, including when seconds are merged.
 
 import { describe, expect, it } from 'vitest';
 import { plannedFromCurve } from '../../node/plan/planned.ts';
@@ -14,9 +14,7 @@ const slow = [400, 410, 420];
 
 const error = (cause: string, count: number, group = 'viewers') => ({ side: 'target' as const, group, cause, count, example: cause });
 
-/**
- * Two groups for four seconds: one fast with many samples, one slow with few; an error of each cause in one of them.
- */
+/** Two groups for four seconds: a fast one with many samples and a slow one with few, plus errors of two causes. */
 function aggregateOf(pointsMax?: number): Aggregate {
   const aggregate = createAggregate({ isWinner: () => true, ...(pointsMax === undefined ? {} : { pointsMax }) });
   for (let second = 0; second < 4; second++) {
@@ -29,7 +27,7 @@ function aggregateOf(pointsMax?: number): Aggregate {
 }
 
 describe('the timeline', () => {
-  it('asks the plan for the middle of each point', () => {
+  it('samples the plan at the middle of each point', () => {
     const planned = (pointsMax?: number) =>
       timelineReport(aggregateOf(pointsMax), 0, {}, (group, atMs) => (group === 'viewers' ? atMs / 100 : 3)).groups.map((group) => [
         group.group,
@@ -46,7 +44,7 @@ describe('the timeline', () => {
     expect(timelineReport(aggregateOf(), 0).groups[0]).not.toHaveProperty('planned');
   });
 
-  it('has percentiles of all groups from all their samples, and not from the groups', () => {
+  it('computes overall percentiles from all samples, not from group percentiles', () => {
     const all = createHistogram();
     for (const value of [...fast, ...slow]) record(all, value);
     const { overall = [], metrics } = timelineReport(aggregateOf(), 0);
@@ -58,11 +56,11 @@ describe('the timeline', () => {
     const p50s = metrics.filter(({ metric }) => metric === METRIC).map(({ p50 }) => p50?.[0] ?? 0);
     expect(
       p50s.every((p50) => p50 !== one?.p50?.[0]),
-      'neither group is all of them',
+      "the overall value differs from each group's",
     ).toBe(true);
   });
 
-  it('has errors by cause, zero where a cause was silent, and nothing of causes outside the stretch', () => {
+  it('has errors by cause, with zeros for quiet seconds, and omits causes outside the range', () => {
     const aggregate = aggregateOf();
     expect(timelineReport(aggregate, 0).causes).toEqual([
       { side: 'target', group: 'callers', cause: 'reset', perS: [0, 1, 0, 0] },
@@ -71,10 +69,10 @@ describe('the timeline', () => {
     expect(timelineReport(aggregate, 0, { fromMs: 2500 }).causes).toEqual([
       { side: 'target', group: 'viewers', cause: 'timeout', perS: [4, 0] },
     ]);
-    expect(timelineReport(aggregateOf(2), 0).causes?.at(-1)?.perS, 'two seconds a point').toEqual([1, 2]);
+    expect(timelineReport(aggregateOf(2), 0).causes?.at(-1)?.perS, 'two seconds per point').toEqual([1, 2]);
   });
 
-  it('counts causes beyond the bound together, and loses none', () => {
+  it('merges causes beyond the limit without losing counts', () => {
     const aggregate = createAggregate({ isWinner: () => true });
     const errors = Array.from({ length: 200 }, (_, index) => error(`cause-${index}`, 1));
     absorb(aggregate, 'a', makeWindow({ number: 1, startMs: 0, errors }));
@@ -83,7 +81,7 @@ describe('the timeline', () => {
     expect(causes.reduce((sum, { perS }) => sum + (perS[0] ?? 0), 0)).toBe(200);
   });
 
-  it('has latencies by band for each group, which add up to all samples', () => {
+  it('has latency buckets per group that add up to all samples', () => {
     const heat = heatColumns(aggregateOf(), [METRIC, 'unknown'], 0);
     expect(heat.map(({ group }) => group)).toEqual(['callers', 'viewers']);
     const [callers, viewers] = heat;
@@ -97,9 +95,9 @@ describe('the timeline', () => {
   });
 });
 
-it('a curve that was kept tells what was planned, between its moments and until the load was ended', () => {
+it('a stored curve interpolates the planned load until the load ends', () => {
   const planned = plannedFromCurve({ stepMs: 1000, groups: [{ name: 'g', active: [0, 10, 10] }] }, 1800);
   expect([-1, 0, 500, 1500, 1800].map((atMs) => planned?.('g', atMs))).toEqual([0, 0, 5, 10, 0]);
   expect(planned?.('other', 500)).toBe(0);
-  expect(plannedFromCurve({ stepMs: 0 }, 1000), 'of a run that nobody judged').toBeNull();
+  expect(plannedFromCurve({ stepMs: 0 }, 1000), 'a run that was not evaluated').toBeNull();
 });

@@ -1,4 +1,4 @@
-// The load as a whole, by `total:` or flags, and scenarios that are made from an address.
+// Tests scaling the total load with `total:` or flags, and scenarios generated from a URL.
 
 import { describe, expect, it } from 'vitest';
 import { makePlan } from '../../node/plan/plan.ts';
@@ -28,45 +28,45 @@ const peaks = (total: Total): number[] =>
   valid(writeTotal(two, total)).groups.map(({ load }) => Math.round(peakOf(load.segments) * 1e6) / 1e6);
 
 describe('a total', () => {
-  it('is the sum of whole endpoints, and groups keep their shares', () => {
+  it('is split into whole endpoints in proportion to the groups', () => {
     expect(peaks({ endpoints: 330 })).toEqual([100, 230]);
     expect(peaks({ endpoints: 10 })).toEqual([3, 7]);
     expect(makePlan(valid(writeTotal(two, { endpoints: 330 }))).activeMax).toBe(330);
   });
 
-  it('leaves a small group one endpoint, as the speaker of a large audience', () => {
+  it('keeps at least one endpoint in a small group, such as the speaker of a large audience', () => {
     const { groups } = valid(writeTotal(two.replace('endpoints: 23', 'endpoints: 2000'), { endpoints: 20 }));
     expect(groups.map(({ load }) => Math.round(peakOf(load.segments)))).toEqual([1, 19]);
   });
 
-  it('stretches all times together', () => {
+  it('scales all durations proportionally', () => {
     const { groups } = valid(writeTotal(two, { for: 80_000 }));
     expect(groups.map(({ load }) => load.segments.at(-1)?.toMs)).toEqual([40_000, 80_000]);
   });
 
-  it('leaves lines where they are, and takes the place of one that is written', () => {
+  it('preserves existing lines, and replaces an existing total', () => {
     const once = writeTotal(two, { endpoints: 5, for: 9000 });
     expect(once.startsWith(two)).toBe(true);
     expect(valid(writeTotal(once, { endpoints: 330 })).groups.map(({ load }) => load.segments.at(-1)?.toMs)).toEqual([4500, 9000]);
     expect(writeTotal(two, {})).toBe(two);
   });
 
-  it('says which kind of load there is not', () => {
+  it('reports a kind of load that the scenario does not have', () => {
     expect(parse(writeTotal(two, { rate: 5 }))).toMatchObject({
       ok: false,
-      problems: [{ key: 'total.rate', hint: 'give endpoints (--users)' }],
+      problems: [{ key: 'total.rate', hint: 'set endpoints (--users) instead' }],
     });
   });
 });
 
-describe('an address alone', () => {
+describe('a URL as a scenario', () => {
   it.each([
     'whep://ann:hunter2@h/live',
     "https://ann:hunter2'$&%40;@h:8443/a@b",
     'ws://:hunter2@h/',
     'sip:ann:hunter2@h',
     'http://h:81/a@b',
-  ])('%s is run as it says, by a text without the password', (address) => {
+  ])('%s runs unchanged, but the scenario text omits the password', (address) => {
     const { text, variables } = quickRun(address, {});
     const { groups, targets } = valid(quickScenario(address, {}));
     expect(text).not.toContain('hunter2');
@@ -89,19 +89,19 @@ describe('an address alone', () => {
     ['ws://h/socket.io/', true],
     ['ws://h/live?EIO=4&transport=websocket', true],
     ['ws://h/chat', false],
-  ])('%s: Socket.IO is spoken to a server that wants it', (address, isSocketIo) => {
+  ])('%s: Socket.IO is used only when the URL indicates it', (address, isSocketIo) => {
     const [behavior] = valid(quickScenario(address, {})).groups.map((each) => each.behavior);
     expect(Object.entries(behavior as object).some(([key, value]) => key === 'protocol' && value === 'socket.io')).toBe(isSocketIo);
   });
 
   it.each(['https://cdn.test/live/master.m3u8?token=a', 'http://h/a.M3U8', 'http://h/a.mpd', 'http://h/a.ism/manifest(format=m3u8-aapl)'])(
-    '%s is a stream to watch',
+    '%s is an HLS stream',
     (address) => {
       expect(valid(quickScenario(address, {})).groups.map(({ type }) => type)).toEqual(['hls']);
     },
   );
 
-  it('is no file', () => {
+  it('is distinguished from a file path', () => {
     expect(['http.yaml', 'C:\\x.yaml', './ws', 'sip.yaml'].map(isAddress)).toEqual([false, false, false, false]);
   });
 });

@@ -1,4 +1,4 @@
-// The verb trend over folders of summaries: which build it names, what it leaves out, and when it fails.
+// Tests the `trend` command on folders of summaries: which build it identifies, which runs it excludes, and when it fails.
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -35,7 +35,8 @@ function history(p95s: readonly number[], changes: Record<number, (summary: Summ
 
 async function trend(...argv: string[]) {
   const said: string[] = [];
-  // No mock of a module: the files of this project share theirs, and who loaded one first would decide.
+  // Use spies instead of a module mock. Test files in this project share a module cache, so a mock would depend on load
+  // order.
   const spies = [process.stdout, process.stderr].map((stream) =>
     vi.spyOn(stream, 'write').mockImplementation((text) => said.push(String(text)) > 0),
   );
@@ -51,7 +52,7 @@ it.each([
   [4.303, 2],
   [2.571, 5],
   [2.042, 30],
-])('t = %f at %i degrees is the 5 per cent of the tables', (t, freedom) => {
+])('t = %f with %i degrees of freedom matches the tabulated p = 0.05', (t, freedom) => {
   expect(studentTails(t, freedom)).toBeCloseTo(0.05, 3);
 });
 
@@ -62,22 +63,22 @@ it.each([
   [[...CALM, 300, 100], 0, 'no step found'],
   [[...CALM, 750, 225], 99, 'worse since build=8'],
   [[...CALM, 30, 225], 99, 'worse since build=9'],
-  [[...CALM, 130, 131, 100], 0, 'no step for the worse stands'],
-  [[...SLOW, ...CALM], 0, 'no step for the worse stands'],
+  [[...CALM, 130, 131, 100], 0, 'no regression remains'],
+  [[...SLOW, ...CALM], 0, 'no regression remains'],
   [[...CALM, 140, ...CALM, 150, 100, 101, 145], 0, 'no step found'],
   [[100, 130, 100, 101, 1000], 99, 'worse since build=4'],
   [CREEPING, 99, '24 runs: gradually worse from about build=0 to build=23: GET /<cart> p95 +2'],
   [CREEPING.toReversed(), 0, 'no step found'],
   [[...CREEPING, 200], 99, 'one run so far); gradually worse'],
-  [[...CREEPING, 100], 0, 'no step for the worse stands'],
+  [[...CREEPING, 100], 0, 'no regression remains'],
   [[...CREEPING, ...[...CALM, ...CALM].map((p95) => p95 + 23)], 0, 'gradually worse'],
   [[...CALM, ...CALM, ...[...CALM, ...CALM].map((p95) => p95 + 20)], 0, 'runs: worse since build=16'],
-  [[100, 100, 900], 0, 'cannot tell'],
+  [[100, 100, 900], 0, 'comparable runs are needed'],
 ])('%j exits %i: %s', async (p95s, code, words) => {
   expect(await trend(history(p95s), '--line', '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(words) });
 });
 
-it('fails only when asked, and keeps names as text in its page', async () => {
+it('fails only on request, and escapes names in its page', async () => {
   const folder = history([...CALM, ...SLOW]);
   const page = join(folder, 'trend.html');
   expect(await trend(folder, '--out', `html=${page}`)).toEqual({ code: 0, text: expect.stringContaining('build=8, after build=7') });
@@ -85,7 +86,7 @@ it('fails only when asked, and keeps names as text in its page', async () => {
   expect(readFileSync(page, 'utf8')).not.toMatch(/<cart>|NaN/);
 });
 
-it('leaves out and names what cannot be compared', async () => {
+it('excludes and lists runs that cannot be compared', async () => {
   const folder = history([900, ...CALM, 900, 900, 900], {
     0: (summary) => ({ ...summary, load: { ...summary.load, groups: [] } }),
     9: (summary) => ({ ...summary, categories: [{}] }),
@@ -94,7 +95,7 @@ it('leaves out and names what cannot be compared', async () => {
   });
   const found: Trend = JSON.parse((await trend(folder, '--json')).text);
   expect(found).toMatchObject({ steps: [], isNewestLeftOut: true });
-  expect(found.leftOut.map(({ why }) => why).join()).toMatch(/^no readable.*,planned differently.*,shortened.*,tainted: overloaded$/);
+  expect(found.leftOut.map(({ why }) => why).join()).toMatch(/^no readable.*,planned differently.*,ended early.*,tainted: overloaded$/);
   expect((await trend(folder, '--with-tainted')).text).toContain('worse since build=11');
 });
 
@@ -102,20 +103,20 @@ it.each([
   [1, 0, 'no step found'],
   [8, 99, '+25 points (+10.2 points to +39.8 points)'],
   [32, 99, 'to +100 points)'],
-])('%i failed of 32, after none, exits %i', async (failed, code, words) => {
+])('%i failures out of 32, after runs with none, exits %i', async (failed, code, words) => {
   const folder = history(CALM, {
     7: (summary) => ({ ...summary, requests: { rows: [{ ...summary.requests?.rows[0], count: 32, failed }] } }),
   });
   expect(await trend(folder, '--fail-within', '3')).toEqual({ code, text: expect.stringContaining(words) });
 });
 
-it('takes a search for capacity for no run of the row', async () => {
+it('excludes a capacity search from the series', async () => {
   const folder = history(CALM, { 7: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' } }) });
   writeFileSync(join(folder, '7', 'size.json'), '{}');
-  expect(await trend(folder, '--fail-within', '1')).toEqual({ code: 0, text: expect.stringContaining('a search for capacity') });
+  expect(await trend(folder, '--fail-within', '1')).toEqual({ code: 0, text: expect.stringContaining('a capacity search') });
 });
 
-it('asks which scenario is meant', async () => {
+it('requires --scenario when there are several', async () => {
   const folder = history(CALM, { 7: (summary) => ({ ...summary, run: { ...summary.run, scenario: 'chat' } }) });
   expect(await trend(folder)).toEqual({ code: 104, text: expect.stringContaining('--scenario: shop, chat') });
   expect((await trend(folder, '--scenario', 'shop', '--tag', 'branch=main')).text).toBe('shop, 7 runs: no step found');
@@ -124,14 +125,14 @@ it('asks which scenario is meant', async () => {
 it.each([
   ['thresholdFailed', 99],
   ['stoppedByOperator', 116],
-])('lets no newest run pass that ended early as %s', async (exit, code) => {
+])('does not pass when the newest run ended early as %s', async (exit, code) => {
   const folder = history([...CALM, 900], {
     8: (summary) => ({ ...summary, run: { ...summary.run, end: 'stopped' }, verdict: { ...summary.verdict, exit } }),
   });
-  expect(await trend(folder, '--fail-within', '1')).toEqual({ code, text: expect.stringContaining('the newest among them') });
+  expect(await trend(folder, '--fail-within', '1')).toEqual({ code, text: expect.stringContaining('including the newest') });
 });
 
-it('blames no build for a drift, in JSON and on the page', async () => {
+it('attributes a drift to no single build, in JSON and on the page', async () => {
   const folder = history(CREEPING);
   const page = join(folder, 'trend.html');
   const { steps, drifts }: Trend = JSON.parse((await trend(folder, '--json', '--out', `html=${page}`)).text);
@@ -151,5 +152,5 @@ it.each([
   const killed = join(folder, '2026-03-01T14-05-09-shop');
   mkdirSync(killed);
   writeFileSync(join(killed, file), JSON.stringify(content));
-  expect(await trend(folder, '--fail-within', '1')).toEqual({ code, text: expect.stringContaining('1 left out') });
+  expect(await trend(folder, '--fail-within', '1')).toEqual({ code, text: expect.stringContaining('1 excluded') });
 });

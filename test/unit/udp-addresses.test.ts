@@ -1,11 +1,11 @@
-// The table of addresses over a long run: what nobody holds makes room, and what somebody holds stays what it was.
+// Tests the address table over a long run: unreferenced addresses are evicted, and referenced ones keep their identity.
 
 import { expect, it } from 'vitest';
 import { createTidier } from '../../node/artifacts/tidy-memory.ts';
 import { createAddressTable } from '../../node/media/udp-addresses.ts';
 import { until } from '../support/until.ts';
 
-it('a full table takes new addresses in place of those that nobody holds', async () => {
+it('a full table reuses the slots of unreferenced addresses', async () => {
   const table = createAddressTable({ addressesMax: 1_000, lastingMax: 0 });
   const reused: number[] = [];
   table.onReuse((index) => reused.push(index));
@@ -15,7 +15,7 @@ it('a full table takes new addresses in place of those that nobody holds', async
     return table.intern('10.0.0.2', port);
   });
   expect(() => table.intern('::1', 1)).toThrow(RangeError);
-  await until('the others are forgotten', () => {
+  await until('the unreferenced addresses are collected', () => {
     createTidier('major', 0).passed(0);
     return ports.every((port) => table.lookUp('10.0.0.1', port) === -1);
   });

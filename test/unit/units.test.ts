@@ -1,4 +1,4 @@
-// Which units and processes may be taken down, and when a unit counts as back.
+// Tests which systemd units and processes a fault may stop, and when a unit counts as recovered.
 
 import { spawn } from 'node:child_process';
 import { lchownSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -34,7 +34,7 @@ it.each([
   expect(isInUnit(`0::${path}\n`, 'db.service', `0::${ofInit}\n`)).toBe(is);
 });
 
-it('what is well only for a moment is stuck', async () => {
+it('a unit that recovers only briefly is reported as stuck', async () => {
   const noFile = join(folder, 'failed');
   let nowMs = 0;
   const until = async (atMs: number): Promise<void> => {
@@ -45,7 +45,7 @@ it('what is well only for a moment is stuck', async () => {
   expect((await undoAll([{ what: 'db', make: [], undo: [], isGone: { noFile }, lookAgainMs: 500 }], machine)).is).toBe('stuck');
 });
 
-it.skipIf(process.geteuid?.() !== 0)("a user's link to root's pid file finds nobody (needs root)", () => {
+it.skipIf(process.geteuid?.() !== 0)("a user's symlink to root's pid file matches no process (needs root)", () => {
   const child = spawn('sleep', ['60']);
   onTestFinished(() => void child.kill());
   const pidFile = join(folder, 'link.pid');

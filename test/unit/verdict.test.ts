@@ -62,7 +62,7 @@ const cases: readonly Case[] = [
   ['a threshold without samples', { thresholds: [result('no-samples')] }, 'fail', 'thresholdFailed'],
   ['no endpoints planned', { groups: [] }, 'pass', 'pass'],
   ['restarts after a loss', { ...groups({ livesStarted: 1100 }), nodesLost: 1 }, 'pass', 'pass'],
-  ['load changed by order', { orders: 'the load is paused from 8 s' }, 'pass', 'pass'],
+  ['load changed by an operator command', { orders: 'the load is paused from 8 s' }, 'pass', 'pass'],
   ['2 % short', groups({ livesStarted: 980 }), 'pass', 'pass'],
   ['3 % short', groups({ livesStarted: 970 }), 'tainted', 'generatorOverloaded'],
   [
@@ -78,28 +78,33 @@ const cases: readonly Case[] = [
     'generatorOverloaded',
   ],
   [
-    'one group with too much makes up for no other',
+    "one group's surplus does not offset another's shortfall",
     groups({ livesStarted: 1400 }, { livesStarted: 600 }),
     'tainted',
     'generatorOverloaded',
   ],
-  ['load away while it moved', missing(0.1), 'pass', 'pass'],
-  ['load away for longer', missing(0.11), 'tainted', 'generatorOverloaded'],
-  ['nobody got in', groups({ livesFinished: 0, livesFailed: 1000 }), 'fail', 'thresholdFailed'],
-  ['a tenth did not get in', groups({ livesFinished: 900, livesFailed: 100 }), 'pass', 'pass'],
-  ['more did not get in', groups({ livesFinished: 899, livesFailed: 101 }), 'fail', 'thresholdFailed'],
+  ['load missing during reassignment', missing(0.1), 'pass', 'pass'],
+  ['load missing for longer', missing(0.11), 'tainted', 'generatorOverloaded'],
+  ['no endpoint joined', groups({ livesFinished: 0, livesFailed: 1000 }), 'fail', 'thresholdFailed'],
+  ['a tenth failed to join', groups({ livesFinished: 900, livesFailed: 100 }), 'pass', 'pass'],
+  ['more than a tenth failed to join', groups({ livesFinished: 899, livesFailed: 101 }), 'fail', 'thresholdFailed'],
   [
-    'the generator kept them out',
+    'join failures caused by the generator',
     { ...groups({ livesFailed: 600, targetErrors: 3 }), generatorErrors: 597 },
     'tainted',
     'generatorOverloaded',
   ],
-  ['both kept many out', { ...groups({ livesFailed: 600, targetErrors: 300 }), generatorErrors: 300 }, 'fail', 'thresholdFailed'],
-  ['a target that stopped answering', groups({ unanswered: 501 }), 'fail', 'thresholdFailed'],
-  ['some left without an answer', groups({ unanswered: 500 }), 'pass', 'pass'],
+  [
+    'many join failures on both sides',
+    { ...groups({ livesFailed: 600, targetErrors: 300 }), generatorErrors: 300 },
+    'fail',
+    'thresholdFailed',
+  ],
+  ['a target that stopped responding', groups({ unanswered: 501 }), 'fail', 'thresholdFailed'],
+  ['some endpoints left without a response', groups({ unanswered: 500 }), 'pass', 'pass'],
   ['a target that died before the end', groups({ outages: [{ fromMs: 5000, toMs: null, failures: 9 }] }), 'fail', 'thresholdFailed'],
-  ['a target that was away for a while', groups({ outages: [{ fromMs: 5000, toMs: 9000, failures: 9 }] }), 'pass', 'pass'],
-  ['an error of the generator', { generatorErrors: 1 }, 'tainted', 'generatorOverloaded'],
+  ['a temporary target outage', groups({ outages: [{ fromMs: 5000, toMs: 9000, failures: 9 }] }), 'pass', 'pass'],
+  ['a generator error', { generatorErrors: 1 }, 'tainted', 'generatorOverloaded'],
   ['5 % tainted', { taintedShare: 0.05 }, 'pass', 'pass'],
   ['more than 5 % tainted', { taintedShare: 0.051 }, 'tainted', 'generatorOverloaded'],
   ['tainted outranks thresholds', { taintedShare: 0.5, ...FAILED }, 'tainted', 'generatorOverloaded'],
@@ -110,7 +115,7 @@ const cases: readonly Case[] = [
   ['thresholds outrank teardown', { teardownFailures: 2, ...FAILED }, 'fail', 'thresholdFailed'],
   ['a broken contract', { contractBreaks: 1 }, 'fail', 'simulatorBrokeContract'],
   ['a broken contract outranks tainted', { contractBreaks: 1, taintedShare: 1 }, 'fail', 'simulatorBrokeContract'],
-  ['a fault left behind outranks an abort', { faultsNotReverted: 1, end: 'stopped' }, 'fail', 'faultNotReverted'],
+  ['an unreverted fault outranks an abort', { faultsNotReverted: 1, end: 'stopped' }, 'fail', 'faultNotReverted'],
   ['an abort outranks thresholds', { end: 'stopped', ...FAILED }, 'fail', 'stoppedByOperator'],
   ['an abort outranks tainted', { end: 'aborted-by-threshold', taintedShare: 1 }, 'fail', 'thresholdFailed'],
   ['stopped before there were samples', { end: 'stopped', thresholds: [result('no-samples')] }, 'fail', 'stoppedByOperator'],
@@ -135,13 +140,13 @@ describe('the verdict', () => {
     expect(judge({ ...CLEAN, ...facts })).toMatchObject({ verdict, exit, exitCode: EXIT[exit] });
   });
 
-  it.each(ends)('a run that ended %s exits with %s and says why', (end, exit) => {
+  it.each(ends)('a run that ended %s exits with %s and reports why', (end, exit) => {
     const judged = judge({ ...CLEAN, end, endMessage: 'node-3 said so' });
     expect(judged).toMatchObject({ verdict: 'fail', exit, exitCode: EXIT[exit] });
     expect(judged.reasons[0]!.message).toContain('node-3 said so');
   });
 
-  it('lists every reason that holds, the decisive one first', () => {
+  it('lists every applicable reason, the decisive one first', () => {
     const judged = judge({ ...CLEAN, ...FAILED, teardownFailures: 1, nodesLost: 1, lostSeconds: 2, taintedShare: 0.01 });
     expect(judged.reasons.map(({ code, level }) => `${code} ${level}`)).toEqual([
       'threshold-failed fail',
@@ -172,27 +177,27 @@ describe('the verdict', () => {
     expect(judge(lost).reasons[0]).toMatchObject({ code: 'load-missing', cause: 'node-lost' });
   });
 
-  it('says from when on and how long nothing was answered', () => {
+  it('reports the start and duration of an outage', () => {
     const told = (toMs: number | null) =>
       judge({ ...CLEAN, ...groups({ outages: [{ fromMs: 5000, toMs, failures: 1234 }] }) }).reasons.map(({ message }) => message);
     expect(told(null)).toEqual(['the target stopped serving group phones after 5 s (1,234 failed)']);
     expect(told(9000)).toEqual(['temporary outage: group phones from 5 s to 9 s']);
   });
 
-  it('says how many were kept out, and not how many got in', () => {
+  it('reports the number of endpoints that failed to join, not of those that joined', () => {
     const trouble = 'connection refused at 127.0.0.1:8099, 80 of 80 errors';
     expect(judge({ ...CLEAN, ...groups({ livesFailed: 250, trouble }) }).reasons[0]?.message).toBe(
       `group phones: 250 of 1,000 endpoints failed to join or were disconnected: ${trouble}`,
     );
   });
 
-  it('does not speak of joining for HTTP endpoints', () => {
+  it('does not mention joining for HTTP endpoints', () => {
     expect(judge({ ...CLEAN, ...groups({ type: 'http', livesFailed: 250, trouble: 'status 422' }) }).reasons[0]?.message).toBe(
       'group phones: 250 of 1,000 endpoints had no successful request: status 422',
     );
   });
 
-  it('tells what a tolerated loss took away, once', () => {
+  it('reports the load missing after a tolerated loss once', () => {
     const onNodeLoss = { kind: 'tolerate', percent: 15 } as const;
     const told = (changes: Partial<GroupVerdictFacts>): string[] =>
       judge({ ...CLEAN, onNodeLoss, ...groups({ livesStarted: 850, ...changes }) }).reasons.map(({ message }) => message);
@@ -200,12 +205,12 @@ describe('the verdict', () => {
     expect(told({ missing: { share: 0.15, seconds: 9, endpoints: 24 } })).toHaveLength(1);
   });
 
-  it('says that load was handed on only when there still was some', () => {
+  it('mentions reassignment only if the lost node had load', () => {
     const told = (nodesLostUnderLoad: number) => judge({ ...CLEAN, nodesLost: 1, nodesLostUnderLoad }).reasons[0]?.message;
     expect([told(1), told(0)]).toEqual(['1 of 10 nodes was lost and the load was reassigned', '1 of 10 nodes was lost']);
   });
 
-  it('tells the orders that changed the load before its end', () => {
+  it('lists the commands that changed the load before its end', () => {
     const order = (group: string, factor: number, atMs: number) => ({ group, factor, atMs });
     const orders = [order('*', 0, 8_000), order('*', 1, 14_000), order('phones', 0.5, 15_000), order('*', 0, 30_000)];
     expect(ordersText(orders, 30_000)).toBe(
@@ -214,7 +219,7 @@ describe('the verdict', () => {
     expect(ordersText(orders, 8_000)).toBe('');
   });
 
-  it('has a row for every way a run can end but completed, notes last, and no code twice', () => {
+  it('has a row for every end reason except completed, with notes last and unique codes', () => {
     const ended = ends.filter(([end]) => judge({ ...CLEAN, end }).exit !== 'pass');
     expect(ended).toHaveLength(ends.length);
     const levels = VERDICT_TABLE.map(({ level }) => level === 'note');

@@ -1,4 +1,4 @@
-// VP8 packets (RFC 7741), read back by a depacketiser of this test's own, and the frame headers of RFC 6386.
+// Tests VP8 packetization (RFC 7741) with an independent depacketizer, and the frame headers of RFC 6386.
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { vp8Frame, vp8Payloads } from '../../node/wire/vp8.ts';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
-/** RFC 7741, 4.2: the frame, and the picture ids seen. */
+/** Reassembles the frame and collects the picture IDs (RFC 7741, section 4.2). */
 function depacketize(payloads: readonly Uint8Array[]): { frame: string; pictureIds: (number | null)[] } {
   const pictureIds = payloads.map((payload, index) => {
     const first = payload[0] as number;
@@ -28,13 +28,13 @@ describe('frames', () => {
     expect(hex(vp8Frame({ isKeyframe: false, bytes: 100 }).subarray(0, 3))).toBe('310c00');
   });
 
-  it('have the bytes that were asked for, but room for the header', () => {
+  it('have the requested size, but at least the header size', () => {
     expect([1, 11, 12, 4000].map((bytes) => vp8Frame({ isKeyframe: true, bytes }).length)).toEqual([11, 11, 12, 4000]);
   });
 });
 
 describe('packets', () => {
-  it('give back every frame, with its picture id on each packet', () => {
+  it('reassemble to the frame, with its picture ID on each packet', () => {
     const pictureId = fc.option(fc.integer({ min: 0, max: 127 }), { nil: null });
     fc.assert(
       fc.property(

@@ -1,5 +1,5 @@
-// WAV files: every encoding that is read, what is refused and why, and that a tone comes through the resampler while
-// what telephones cannot carry does not.
+// Tests the WAV reader: supported encodings, rejected files, and a resampler that preserves in-band tones and removes
+// those above the telephone band.
 
 import { describe, expect, it } from 'vitest';
 import { decodeG711, encodeG711 } from '../../node/wire/g711.ts';
@@ -29,7 +29,7 @@ describe('encodings', () => {
     ['A-law', wav({ code: 6, bits: 8, data: codes }), [...decodeG711('PCMA', codes)]],
     ['stereo', wav({ channels: 2, data: pcm16([100, 200, -5, -6, 9]) }), [150, -6]],
     ['extensible', wav({ code: 0xfffe }), [1, -2, 300]],
-    ['other chunks before, of odd length', wav({ before: chunk('LIST', Uint8Array.of(1, 2, 3)) }), [1, -2, 300]],
+    ['preceding chunks of odd length', wav({ before: chunk('LIST', Uint8Array.of(1, 2, 3)) }), [1, -2, 300]],
     ['half a sample at the end', wav({ data: Uint8Array.of(1, 0, 2) }), [1]],
     ['a size of 0 in the header', wav({ dataSize: 0 }), [1, -2, 300]],
     ['a size of 4 GiB in the header', wav({ dataSize: 0xffff_ffff }), [1, -2, 300]],
@@ -61,24 +61,24 @@ describe('resampling', () => {
   const toneAt = (hz: number, rateHz: number): Uint8Array =>
     wav({ rateHz, data: pcm16(Array.from({ length: rateHz }, (_, n) => 10_000 * Math.sin((2 * Math.PI * hz * n) / rateHz))) });
 
-  /** RMS of the middle, where the filter sees no end. */
+  /** RMS of the middle section, away from the filter's edge effects. */
   const level = (samples: readonly number[]): number => {
     const middle = samples.slice(1000, 7000);
     return Math.sqrt(middle.reduce((sum, sample) => sum + sample * sample, 0) / middle.length);
   };
 
-  it.each([16_000, 22_050, 24_000, 44_100, 48_000])('from %i Hz keeps a tone of 1 kHz as it is', (rateHz) => {
+  it.each([16_000, 22_050, 24_000, 44_100, 48_000])('from %i Hz preserves a 1 kHz tone', (rateHz) => {
     const samples = samplesOf(toneAt(1000, rateHz));
     expect(samples).toHaveLength(8000);
     const differences = samples.slice(1000, 7000).map((sample, n) => Math.abs(sample - 10_000 * Math.sin((2 * Math.PI * (n + 1000)) / 8)));
     expect(Math.max(...differences)).toBeLessThan(50);
   });
 
-  it.each([16_000, 44_100, 48_000])('from %i Hz lets 5 kHz through at less than a hundredth', (rateHz) => {
+  it.each([16_000, 44_100, 48_000])('from %i Hz attenuates 5 kHz to less than a hundredth', (rateHz) => {
     expect(level(samplesOf(toneAt(5000, rateHz)))).toBeLessThan(10_000 / Math.SQRT2 / 100);
   });
 
-  it('leaves 8 kHz alone: G.711 comes out as it went in', () => {
+  it('is skipped at 8 kHz, so G.711 round-trips exactly', () => {
     const codes = Uint8Array.from({ length: 256 }, (_, n) => n).filter((code) => code !== 0x7f);
     expect(encodeG711('PCMU', Int16Array.from(samplesOf(wav({ code: 7, bits: 8, data: codes }))))).toEqual(codes);
   });

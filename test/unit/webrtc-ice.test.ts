@@ -1,4 +1,4 @@
-// Two ICE agents on a turned clock, joined by wires with delay and loss.
+// Tests two ICE agents with a manual clock, connected by links with delay and loss.
 
 import { expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -66,7 +66,7 @@ it.each([
   [true, false],
   [true, true],
   [false, false],
-])('agents that control (%s, %s) settle on roles and one path, under loss', async (first, second) => {
+])('agents with controlling roles (%s, %s) agree on roles and one path under loss', async (first, second) => {
   for (let seed = 0; seed < 15; seed++) {
     const { clock, rng, one, other, addWire, start } = lab([first, second], seed);
     for (const port of [1, 2, 3]) addWire(port, rng.below(150), 0.2);
@@ -91,7 +91,7 @@ it('has a path to a lite peer after one round trip, and nominates it', async () 
 it.each([
   [0, 1],
   [1, 2],
-])('with loss %i on the direct path and a quicker relay, takes path %i', async (loss, wire) => {
+])('with loss %i on the direct path and a faster relay, selects path %i', async (loss, wire) => {
   const { clock, one, addWire, start } = lab([true, false]);
   addWire(1, 80, loss);
   addWire(2, 1, 0, true);
@@ -100,7 +100,7 @@ it.each([
   expect(one.wire).toBe(wire);
 });
 
-it('asks for consent about every five seconds, and falls silent 30 seconds after the last answer', async () => {
+it('checks consent about every five seconds, and stops sending 30 seconds after the last response', async () => {
   const { clock, one, addWire, start } = lab([true, false]);
   const wire = addWire(1, 5);
   start();
@@ -126,7 +126,7 @@ it('keeps consent for half an hour on a path that loses a quarter each way', asy
   expect([one.wire, one.lost, other.lost]).toEqual([1, [], []]);
 });
 
-it('believes that consent is revoked only when that is signed', async () => {
+it('accepts a consent revocation only if it is authenticated', async () => {
   const { clock, one, other, addWire, start } = lab([true, false]);
   const wire = addWire(1, 5);
   start();

@@ -1,4 +1,4 @@
-// What a publisher sends and a viewer makes of it, on lines with known faults: the figures must be those faults.
+// Tests a publisher and a viewer on links with known impairments. The metrics must match those impairments.
 
 import { describe, expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -25,8 +25,8 @@ async function connected(profile: Profile, edit?: (sdp: string) => string) {
   return line;
 }
 
-describe('a clean line', () => {
-  it.each(['VP8', 'VP9', 'H264', 'AV1'] as const)('carries %s as the profile has it', async (codec) => {
+describe('a clean link', () => {
+  it.each(['VP8', 'VP9', 'H264', 'AV1'] as const)('carries %s according to the profile', async (codec) => {
     const { viewer, publisher, play } = await connected(camera({ codecs: [codec], isLayered: true }));
     play(10_000);
     expect(viewer.of('frame_rate')).toEqual([near(30, 0.01), near(30, 0.01)]);
@@ -40,14 +40,14 @@ describe('a clean line', () => {
     expect([viewer.troubles, viewer.sum('key_requests us')]).toEqual([[], 0]);
   });
 
-  it('loses nothing where numbers wrap', async () => {
+  it('reports no loss when sequence numbers wrap', async () => {
     const { viewer, publisher, play } = await connected(camera({ layers: [{ height: 720, rateBps: 20_000_000 }] }));
     play(31_000);
     expect(viewer.sum('not lost video')).toBeGreaterThan(65_536);
     expect([viewer.share('lost video'), viewer.share('frozen'), Math.min(...publisher.of('bandwidth_granted'))]).toEqual([0, 0, 1]);
   });
 
-  it('carries silence as one packet in 400 ms with its level, and that is no loss', async () => {
+  it('carries silence as one packet per 400 ms with its audio level, without reporting loss', async () => {
     const { viewer, publisher, play, sent } = await connected(PROFILES.talker);
     play(1_000);
     const talked = sent.rtp.splice(0);
@@ -83,7 +83,7 @@ describe('loss', () => {
     expect(viewer.of('mos')[1]).toBeLessThan(4.2);
   });
 
-  it('is told behind a report on its stream, where feedback may not come alone', async () => {
+  it('is reported after a receiver report when reduced-size RTCP is not negotiated', async () => {
     const { play, shape, sent } = await connected(camera(), without('rsize'));
     play(200);
     shape.extraMs = (packet) => (packet[3]! % 9 === 0 ? LOST : 0);
@@ -95,7 +95,7 @@ describe('loss', () => {
     ]);
   });
 
-  it('is not what a little disorder is', async () => {
+  it('is not reported for minor reordering', async () => {
     const { viewer, play, shape } = await connected(camera());
     play(200);
     shape.extraMs = (packet) => (packet[3]! % 3 === 0 ? 4 : 0);
@@ -106,7 +106,7 @@ describe('loss', () => {
   it.each([
     ['PLI', 'nack$'],
     ['FIR', 'nack'],
-  ])('without repair freezes the picture until %s has brought a key frame', async (_, words) => {
+  ])('without repair freezes the video until %s triggers a key frame', async (_, words) => {
     const { viewer, publisher, play, shape } = await connected(camera(), without(words));
     play(1_000);
     let count = 0;
@@ -116,7 +116,7 @@ describe('loss', () => {
     expect([viewer.sum('unrepaired video'), publisher.sum('key_requests peer')]).toEqual([1, 1]);
   });
 
-  it('of everything for 3 s is one freeze, also across the end of an interval', async () => {
+  it('of all packets for 3 s is one freeze, even across an interval boundary', async () => {
     const { viewer, play, shape } = await connected(camera());
     play(3_000);
     shape.extraMs = () => LOST;
@@ -127,7 +127,7 @@ describe('loss', () => {
     expect([freezeMs, more, viewer.sum('frozen')]).toEqual([near(3_600, 0.17), [], near(freezeMs, 0.01)]);
   });
 
-  it('at our own socket is not held against the target', async () => {
+  it('at the local socket is not attributed to the target', async () => {
     const { viewer, play, shape } = await connected(PROFILES.audio);
     shape.extraMs = (packet) => (packet[3]! % 9 === 0 && ++shape.drops > 0 ? LOST : 0);
     play(5_000);
@@ -139,9 +139,9 @@ describe('the rate', () => {
   it.each([
     ['arrival times', undefined, 520_000],
     ['REMB', without('transport-'), 520_000],
-    // Who knows only loss puts up with a tenth of it, and so stays above the line.
-    ['reports of loss', without('transport-|remb'), 600_000],
-  ])('follows a line that narrows and widens, by %s', async (_, edit, settledBps) => {
+    // Loss-based control tolerates 10% loss, so it settles above the link rate.
+    ['loss reports', without('transport-|remb'), 600_000],
+  ])('adapts to falling and rising bandwidth using %s', async (_, edit, settledBps) => {
     const { viewer, publisher, play, shape } = await connected(PROFILES['camera-720p'], edit);
     play(5_000);
     shape.rateBps = 600_000;
@@ -153,7 +153,7 @@ describe('the rate', () => {
     expect(publisher.of('bandwidth_granted').at(-1)).toBe(1);
   });
 
-  it('stays where it is told to, whatever the line', async () => {
+  it('stays fixed when adaptation is off', async () => {
     const { publisher, play, shape } = await connected(camera({ isAdaptive: false }), without('nack'));
     shape.rateBps = 200_000;
     play(10_000);
@@ -163,7 +163,7 @@ describe('the rate', () => {
 });
 
 describe('simulcast', () => {
-  it('has a RID for each layer, and rests those that the server or its limit do not want', async () => {
+  it('has a RID for each layer, and pauses layers that the server disables or its bitrate limit excludes', async () => {
     const { publisher, play, sent, shape, nowMs } = createLine(PROFILES['camera-720p-simulcast']);
     const { peer } = publisher;
     peer.takeAnswer((await peer.offer())!.replaceAll('send', 'recv'));
@@ -188,22 +188,22 @@ describe('simulcast', () => {
     expect(rids()).toBe('h');
   });
 
-  it('that the server does not take is said, and the largest layer sent', async () => {
+  it('that the server rejects is reported, and the largest layer is sent', async () => {
     const { publisher, viewer, play } = await connected(PROFILES['camera-720p-simulcast']);
     play(5_000);
     expect([publisher.troubles, viewer.of('frame_height')]).toEqual([['sdp-refused'], [720]]);
   });
 });
 
-describe('what does not come', () => {
-  it('is told once for each stream', async () => {
+describe('missing media', () => {
+  it('is reported once per stream', async () => {
     const { viewer, play, shape } = await connected(camera());
     shape.extraMs = () => LOST;
     play(12_000);
     expect(viewer.troubles).toEqual(['no-media', 'no-media']);
   });
 
-  it('may be any word of who should receive, which a publisher tells once', async () => {
+  it('includes missing receiver feedback, which a publisher reports once', async () => {
     const { publisher, viewer, play } = await connected(PROFILES.audio, without('transport-'));
     play(20_000);
     expect(publisher.troubles).toEqual([]);
@@ -212,14 +212,14 @@ describe('what does not come', () => {
     expect(publisher.troubles).toEqual(['no-feedback']);
   });
 
-  it('may be a key frame', async () => {
+  it('includes a missing key frame', async () => {
     const { viewer, play, shape } = await connected(camera(), without('nack$'));
     shape.extraMs = (packet) => (packet.includes(Buffer.of(0x9d, 0x01, 0x2a)) ? LOST : 0);
     play(5_000);
     expect([viewer.troubles, viewer.of('video_score')]).toEqual([['no-key-frame'], [1]]);
   });
 
-  it('any more is a freeze to the end', async () => {
+  it('that never resumes is a freeze until the end', async () => {
     const { viewer, play, shape } = await connected(camera());
     play(4_000);
     shape.extraMs = () => LOST;
@@ -233,8 +233,8 @@ describe('what does not come', () => {
   });
 
   it.each([
-    ['at all has the lowest MOS', () => LOST, [1, 1]],
-    ['of sound alone may be a pause, and has no MOS', (packet: Buffer) => (typeOf(packet) === 111 ? LOST : 0), []],
+    ['of all kinds gets the lowest MOS', () => LOST, [1, 1]],
+    ['of audio only may be a pause, and gets no MOS', (packet: Buffer) => (typeOf(packet) === 111 ? LOST : 0), []],
   ])('%s', async (_what, extraMs, scores) => {
     const { viewer, play, shape } = await connected(camera());
     play(4_000);
@@ -243,7 +243,7 @@ describe('what does not come', () => {
     expect(viewer.of('mos').slice(1)).toEqual(scores);
   });
 
-  it('of a publisher who has left is not missed', async () => {
+  it('from a publisher that has left is not reported', async () => {
     const { viewer, publisher, play } = await connected(camera());
     play(4_000);
     publisher.peer.close();
@@ -253,7 +253,7 @@ describe('what does not come', () => {
   });
 });
 
-it('answers a storm of requests with a key frame in 300 ms', async () => {
+it('responds to a flood of PLIs with one key frame per 300 ms', async () => {
   const { publisher, play, sent, nowMs } = await connected(camera());
   play(1_000);
   const pli = new Uint8Array(12);
@@ -271,13 +271,13 @@ it('answers a storm of requests with a key frame in 300 ms', async () => {
   expect(sent.rtp.filter((packet) => packet.includes(Buffer.of(0x9d, 0x01, 0x2a))).length).toEqual(near(10, 0.1));
 });
 
-it('leaves out what a generator that stood still has missed, and says so', async () => {
+it('skips the media that a stalled generator missed, and taints the window', async () => {
   const { play, sent, schedule } = await connected(PROFILES.audio);
   play(1_000);
   expect(schedule.takeTaint()).toBeNull();
   sent.rtp.length = 0;
   play(2_000, 2_000);
-  expect([sent.rtp.length, schedule.takeTaint()]).toEqual([near(10, 0.1), expect.stringContaining('left out')]);
+  expect([sent.rtp.length, schedule.takeTaint()]).toEqual([near(10, 0.1), expect.stringContaining('skipped')]);
 });
 
 describe('an answer', () => {
@@ -300,16 +300,16 @@ describe('an answer', () => {
     expect([failures, await peer.offer()]).toEqual([[cause], null]);
   });
 
-  it('with 10,000 candidates gives the first hundred', async () => {
+  it('with 10,000 candidates yields the first hundred', async () => {
     const lines = Array.from({ length: 10_000 }, (_, port) => `a=candidate:1 1 udp 1 127.0.0.1 ${port} typ host\n`);
     expect((await answered((sdp) => sdp + lines.join(''))).candidates.filter(Boolean)).toHaveLength(100);
   });
 });
 
-describe('what servers and networks do', () => {
+describe('server and network quirks', () => {
   const isVideo = (packet: Buffer): boolean => typeOf(packet) === 96;
 
-  it('sound that is held up for a second scores badly, though nothing is lost', async () => {
+  it('audio delayed by a second scores badly even without loss', async () => {
     const { viewer, play, shape, nowMs } = await connected(PROFILES.audio);
     play(1_000);
     const untilMs = nowMs() + 1_000;
@@ -320,7 +320,7 @@ describe('what servers and networks do', () => {
     expect([viewer.sum('lost audio'), viewer.of('mos')[1]]).toEqual([0, near(4.39, 0.01)]);
   });
 
-  it('our own drops at the end of an interval are no loss or freeze of the next', async () => {
+  it('local drops at the end of an interval are not counted as loss or a freeze in the next', async () => {
     const { viewer, play, shape } = await connected(camera(), without('nack$'));
     play(4_850);
     shape.extraMs = () => (shape.drops < 6 && ++shape.drops > 0 ? LOST : 0);
@@ -328,7 +328,7 @@ describe('what servers and networks do', () => {
     expect([...['lost video', 'frozen', 'freeze_duration'].map(viewer.sum), viewer.of('mos').length]).toEqual([0, 0, 0, 1]);
   });
 
-  it('a packet behind its BYE begins no stream', async () => {
+  it('a packet after its BYE does not start a stream', async () => {
     const { viewer, publisher, play, shape } = await connected(camera());
     shape.extraMs = () => 50;
     play(2_000);
@@ -337,7 +337,7 @@ describe('what servers and networks do', () => {
     expect([viewer.troubles, viewer.of('video_score')]).toEqual([[], [near(4.36, 0.01)]]);
   });
 
-  it("neither a stray packet nor mediasoup's probe keeps out the stream that was told", async () => {
+  it("neither a stray packet nor mediasoup's probe displaces the signaled stream", async () => {
     const { viewer, play, nowMs } = await connected(camera());
     for (const hex of ['80600001000000010000000700ff', '807f000100000001000004d200ff'])
       viewer.peer.rtp(Buffer.from(hex, 'hex'), 0, 14, nowMs());
@@ -348,7 +348,7 @@ describe('what servers and networks do', () => {
   it.each([
     ["LiveKit's blank frames", 8, 360],
     ['a late switch of layers', 720, 720],
-  ])('the score of an interval is not that of %s', async (_, height, toldHeight) => {
+  ])('the score of an interval is not determined by %s', async (_, height, toldHeight) => {
     const { viewer, play, shape } = await connected(camera({ keyEveryMs: 4_800 }));
     play(1_000);
     shape.extraMs = (packet) => {
@@ -360,7 +360,7 @@ describe('what servers and networks do', () => {
     expect([viewer.of('video_score')[0]?.toFixed(1), viewer.of('frame_height')]).toEqual(['4.4', [toldHeight]]);
   });
 
-  it('disorder across two feedbacks does not lower the rate', async () => {
+  it('reordering across two feedback packets does not lower the rate', async () => {
     const { publisher, play, shape } = await connected(camera(), without('nack$'));
     play(1_000);
     shape.extraMs = (packet) => (packet[3]! % 3 === 0 ? 90 : 0);
@@ -368,7 +368,7 @@ describe('what servers and networks do', () => {
     expect(publisher.of('bandwidth_granted').at(-1)).toBeGreaterThan(0.9);
   });
 
-  it('a pause of video beside sound without send times does not lower REMB', async () => {
+  it('a video pause with audio that has no send times does not lower REMB', async () => {
     const { publisher, play } = await connected(camera(), (sdp) =>
       without('transport-')(sdp).replace(/(m=audio(?:(?!m=video).)*?)a=extmap:2 \S+\r\n/s, '$1'),
     );
@@ -379,7 +379,7 @@ describe('what servers and networks do', () => {
     expect(publisher.of('bandwidth_granted')).toEqual([1]);
   });
 
-  it('a hiccup while nobody wanted the video does not starve it afterwards', async () => {
+  it('a delay spike while video is paused does not throttle it afterward', async () => {
     const { publisher, play, shape } = await connected(camera());
     publisher.peer.setLayerWanted(0, false);
     for (const extraMs of [0, 40, 0]) {
@@ -391,7 +391,7 @@ describe('what servers and networks do', () => {
     expect(publisher.of('bandwidth_granted')).toEqual([1]);
   });
 
-  it("loss is repaired over a round trip of 640 ms, with pion's way to write feedback", async () => {
+  it("loss is repaired over a round trip of 640 ms, with Pion's rtcp-fb syntax", async () => {
     const { viewer, play, shape } = await connected(camera(), (sdp) => sdp.replaceAll('nack\r', 'nack \r').replaceAll('VP8', 'vp8'));
     let count = 0;
     shape.extraMs = (packet) => (isVideo(packet) && ++count === 50 ? LOST : 600);

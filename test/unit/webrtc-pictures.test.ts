@@ -1,4 +1,5 @@
-// The still pictures, taken out of their payloads, before the decoders that browsers have; and headers byte by byte.
+// Depacketizes the synthetic still frames and decodes them with the decoders that browsers use. Also checks the payload
+// headers byte by byte.
 
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
@@ -58,7 +59,7 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes'), () => {
   const sizes = HEIGHTS.flatMap((height) => [0, 1, 2].map((sinceKey) => pictureOf({ height, sinceKey, bytes: sinceKey * 900 })));
   const pictures = [...run(1, 1, false), ...run(18, 1, false), ...run(9, 1, true), ...run(5, 2, true), ...run(18, 4, true), ...sizes];
 
-  it.each(CODECS)('%s to grey: every size, bare and filled up, with three, two and one of its layers', (codec) => {
+  it.each(CODECS)('%s to gray at every size, with and without padding, and with three, two and one temporal layers', (codec) => {
     const reading = `-v warning -err_detect explode -threads 1 -c:v ${readers[codec].decoder} -f ivf -i -`;
     const lastCorner = '-vf crop=2:2:iw-2:ih-2 -fps_mode passthrough -f rawvideo -';
     const { stdout, stderr } = spawnSync('ffmpeg', `${reading} ${lastCorner}`.split(' '), { input: ivfOf(codec, pictures) });
@@ -71,7 +72,7 @@ describe.skipIf(ffmpeg.isMissing)(ffmpeg.title('ffmpeg decodes'), () => {
 it.each([
   ['VP8', ['90e092340720', 'b0e0923407a0', '90e092340760', 'b0e092340780']],
   ['VP9', ['af9234100718', 'ed9234500787', 'ed9234300787', 'ed9234500787']],
-] as const)('%s names picture, layer and the last picture of layer 0', (codec, descriptors) => {
+] as const)('%s descriptors carry the picture ID, the layer and TL0PICIDX', (codec, descriptors) => {
   const pictures = descriptors.map((_, sinceKey) => pictureOf({ sinceKey, isLayered: true, number: 0x19234, baseNumber: 0x107 }));
   expect(pictures.map((picture) => payloadsOf(codec, picture)[0]!.toString('hex', 0, 6))).toEqual(descriptors);
 });
@@ -83,7 +84,7 @@ it.each([
   [2, 0, '820102'],
   [3, 0, '840102'],
   [4, 0, '810102'],
-])('dependencies in L1T3 of picture %i, packet %i of two', (sinceKey, index, hex) => {
+])('L1T3 dependency descriptor of frame %i, packet %i of two', (sinceKey, index, hex) => {
   const into = Buffer.alloc(20);
   expect(into.toString('hex', 1, writeDependencies(pictureOf({ sinceKey, isLayered: true, number: 0x10102 }), index, 2, into, 1))).toBe(
     hex,
@@ -92,12 +93,12 @@ it.each([
 
 it.each([
   ['VP8', 'the shortest descriptor', '101034009d012a80026801', 360],
-  ['VP9', 'no structure', '0883498342004ff02cf000', 720],
-  ['VP9', 'a frame that is predicted and does not say so', '088701024840070483', -1],
+  ['VP9', 'no scalability structure', '0883498342004ff02cf000', 720],
+  ['VP9', 'an inter frame without the P bit', '088701024840070483', -1],
   ['VP9', 'three spatial layers, flexible', 'ba80010050014000b402800168050002d0834983420013f00b3000', 720],
   ['H264', 'high profile, cropped', '67640028acd940780227e5c044000003000400000300c83c60c658', 1080],
   ['H264', 'a delimiter first', '780002091000096742e01fda0280f640', 480],
   ['AV1', 'a delimiter first, and sizes', '080212000d0a0b0000002d4cffb3cd980080', 720],
-] as const)('%s of others: %s', (codec, _, hex, height) => {
+] as const)('%s from other encoders: %s', (codec, _, hex, height) => {
   expect(keyHeightOf(codec, Buffer.from(hex, 'hex'))).toBe(height);
 });

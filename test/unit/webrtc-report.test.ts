@@ -1,4 +1,5 @@
-// What a report says of WebRTC: the worst pairs on their way from workers to the terminal, and light ones beside browsers.
+// Tests the WebRTC section of the report: the worst pairs from the workers to the terminal, and protocol-level
+// participants compared with browsers.
 
 import { expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -52,7 +53,7 @@ it('finds the worst ten of 100,000 pairs on 200 workers, in any order, and keeps
   expect(aggregate.series.size).toBe(0);
 });
 
-it('tells of a pair only when it gets worse, shows it once, and keeps it from outputs', () => {
+it('reports a pair only when it gets worse, shows it once, and excludes it from outputs', () => {
   const worker = createWorstPairs('room');
   const deltas = [3, 3, 4, Number.NaN, 2.5].map((score) => {
     worker.add({ publisher: '\u001b[2Jann', subscriber: 'room-1', kind: 'audio', score });
@@ -75,7 +76,7 @@ it.each([
   [[4.2, 4.2, 1], 1, null],
   [[3.9, 3.9, 4.4], 0, 'webrtc_mos'],
   [[1, 1], 10, 'webrtc_frozen'],
-])('browsers with MOS %j, frozen %i of 100, beside flawless light ones differ in %s', (scores, frozen, unlike) => {
+])('browsers with MOS %j, frozen %i of 100, differ from flawless protocol-level participants in %s', (scores, frozen, unlike) => {
   const statistics = createStatistics();
   for (const score of scores) statistics.trend('webrtc_mos', { group: 'browser' }).record(score);
   for (const score of [4.4, 4.4, 4.4]) statistics.trend('webrtc_mos', { group: 'webrtc' }).record(score);
@@ -87,7 +88,7 @@ it.each([
   expect(text).toContain(unlike === null ? 'simulated participants match' : 'simulated participants do not match');
 });
 
-it('says why connections took the fallback', () => {
+it('reports why connections used the fallback', () => {
   const statistics = createStatistics();
   statistics.counter('webrtc_connections', { group: 'room' }).add(2);
   statistics.counter('webrtc_fallback', { group: 'room', reason: 'no koffi' }).add(1);
@@ -96,7 +97,7 @@ it('says why connections took the fallback', () => {
   expect(remarks).toEqual([expect.stringMatching(/^50.* fell back to node-datachannel: no koffi \(room\)$/)]);
 });
 
-it('names the kinds of what was unexpected for room systems beside them', () => {
+it('lists the kinds of unexpected H.323 events', () => {
   const statistics = createStatistics();
   statistics.counter('h323_unexpected', { group: 'room', kind: 'video-declined' }).add(2);
   const { aggregate } = reportOf([statistics.snapshot().series]);

@@ -1,5 +1,5 @@
-// What the type `webrtc` decides without a network: which behaviours it takes, what they cost, where they may send, and
-// whose turn it is.
+// Tests the parts of the `webrtc` endpoint type that need no network: option validation, cost, allowed targets and
+// speaking turns.
 
 import { expect, it } from 'vitest';
 import { createRng } from '../../node/base/rng.ts';
@@ -26,34 +26,34 @@ const WHIP = 'whip: { url: http://a/ }';
 const ECHO = 'janus: { url: ws://a/, plugin: echotest }';
 
 it.each([
-  ['publish: audio', 'one of: custom, janus, livekit, whep, whip'],
-  [`${WHIP}, ${ECHO}`, 'one of:'],
+  ['publish: audio', 'one signaling protocol: custom, janus, livekit, whep, whip'],
+  [`${WHIP}, ${ECHO}`, 'exactly one signaling protocol:'],
   [`${WHIP}, publish: camera-360`, 'camera-360p'],
   [`${WHIP}, publish: { video: { fps: 3 } }`, 'fps'],
-  [`${WHIP}, publish: viewer`, 'whip needs something that is sent'],
-  [`${WHIP}, subscribe: 1`, 'whip has nobody to subscribe to'],
-  [`${WHIP}, data: { rate: 1 }`, 'whip carries no messages'],
-  [`${WHIP}, publish: screen, turns: { every: 1s }`, 'no audio takes no turns'],
+  [`${WHIP}, publish: viewer`, 'whip requires the endpoint to publish'],
+  [`${WHIP}, subscribe: 1`, 'whip has no publishers to subscribe to'],
+  [`${WHIP}, data: { rate: 1 }`, 'whip does not support data channels'],
+  [`${WHIP}, publish: screen, turns: { every: 1s }`, 'turns requires the endpoint to publish audio'],
   [`${WHIP}, ice: { servers: [{ url: 'turn:a' }] }`, 'needs username and credential'],
-  ['whep: { url: http://a/ }, publish: audio', 'whep takes no audio'],
-  [`${ECHO}, ice: { relayOnly: true }`, 'there is no relay'],
+  ['whep: { url: http://a/ }, publish: audio', 'whep does not accept audio'],
+  [`${ECHO}, ice: { relayOnly: true }`, 'no TURN relay is configured'],
   ['janus: { url: http://a/, plugin: echotest }', 'ws://'],
   ['janus: { url: ws://a/, plugin: videoroom }', 'the other plugins need one'],
   ['livekit: { url: ws://a/, apiKey: a }', 'apiKey, apiSecret and room'],
   ['custom: { steps: [{ url: http://a/ }] }', 'no step sends a description'],
   ['custom: { steps: [{ text: hello }] }', 'messages need a WebSocket'],
-  ["custom: { steps: [{ url: http://a/, text: '${sdp.offer}' }] }", 'nothing takes the answer'],
-])('refuses %s', (behavior, words) => {
+  ["custom: { steps: [{ url: http://a/, text: '${sdp.offer}' }] }", 'no step captures the answer'],
+])('rejects %s', (behavior, words) => {
   const result = read(scenarioOf(behavior));
   expect(result.ok ? '' : result.problems.map(({ message, hint, key }) => `${key} ${message} ${hint}`).join()).toContain(words);
 });
 
-it('costs by the packets of both directions', () => {
+it('derives its cost from the packet rate in both directions', () => {
   const group = groupOf(scenarioOf(`${ECHO}, publish: { video: { rate: 160kbit, frameRate: 20 } }`));
   expect(group?.costMillicores).toBeCloseTo(0.1 + 2 * (50 + 20) * 0.016);
 });
 
-it("may send to any port of the signalling's host, and to its ICE servers", () => {
+it('may send to any port of the signaling host, and to its ICE servers', () => {
   const group = groupOf(scenarioOf(`${ECHO}, ice: { servers: [{ url: 'turns:b', username: u, credential: p }] }`));
   expect(group?.targets).toEqual(['ws://a/', 'a:*', 'b:5349']);
 });
@@ -65,11 +65,11 @@ it.each([
   expect(groupOf(quickScenario(address, {}))?.behavior).toMatchObject(behavior);
 });
 
-it('a stream that stands still does not pass in one line', () => {
+it('a scenario generated from a URL fails on a stalled stream', () => {
   expect(quickScenario('whep://a/live', {})).toContain('webrtc_bitrate: p(5)>0');
 });
 
-it('reads ICE servers of Link fields', () => {
+it('parses ICE servers from Link headers', () => {
   const fields = [
     '<stun:a>; rel=ice-server, <https://b>; rel="next"',
     '<turn:c?transport=udp>; rel="ice-server"; username="<u>, v"; credential="p;\\""',
@@ -77,12 +77,12 @@ it('reads ICE servers of Link fields', () => {
   expect(iceServersIn(fields)).toEqual([{ url: 'stun:a' }, { url: 'turn:c?transport=udp', username: '<u>, v', credential: 'p;"' }]);
 });
 
-it('gives each turn to one, and everybody a turn', () => {
+it('gives each turn to one participant, and every participant a turn', () => {
   const names = ['c', 'a', 'b'];
   expect([0, 1, 2, 3].map((turn) => names.filter((name) => isTurnOf(name, names, turn)))).toEqual([['a'], ['b'], ['c'], ['a']]);
 });
 
-it('keeps the publishers that it chose, and takes another for who leaves', () => {
+it('keeps its chosen publishers, and replaces one that leaves', () => {
   const roster = new Roster<string>();
   for (const id of 'abcd') roster.set(id, id);
   const choose = () => roster.choose(2, (id) => id !== 'd', createRng(1));
