@@ -11,9 +11,9 @@ const turns = new Int32Array(new SharedArrayBuffer(4));
 const watchman = `
 const { workerData } = require('node:worker_threads');
 const { turns, stillMsMax } = workerData;
-// Wakes when the counter moves away from what it was; 'timed-out' means that it never did.
+// Wakes when the counter changes. 'timed-out' means that the event loop is blocked.
 while (Atomics.wait(turns, 0, Atomics.load(turns, 0), stillMsMax) !== 'timed-out') {}
-require('node:fs').writeSync(2, 'hang guard: this test process stood still for ' + stillMsMax + ' ms and is killed\\n');
+require('node:fs').writeSync(2, 'hang guard: killing this test process, which was blocked for ' + stillMsMax + ' ms\\n');
 process.kill(process.pid, 'SIGKILL');
 `;
 
