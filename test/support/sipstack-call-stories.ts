@@ -5,14 +5,14 @@ import type { Stories } from './sipstack-stories.ts';
 import { SDP } from './sipstack-wire.ts';
 
 const callsOut: Stories = {
-  'a call as it should be': scene((s) => {
+  'a normal call': scene((s) => {
     s.onHeard = answering(s, { INVITE: [100, 180, 200], BYE: [200] });
     const call = s.invite();
     s.to(1000);
     call.hangUp();
     s.to(50_000);
   }),
-  'the ACK is lost: each 200 that comes again gets it again': scene((s) => {
+  'the ACK is lost: each retransmitted 200 is acknowledged': scene((s) => {
     const call = s.invite();
     s.to(10);
     const invite = s.heard('INVITE');
@@ -25,7 +25,7 @@ const callsOut: Stories = {
     call.hangUp();
     s.to(50_000);
   }),
-  '180 behind 200': scene((s) => {
+  '180 after 200': scene((s) => {
     s.invite();
     s.to(10);
     const invite = s.heard('INVITE');
@@ -33,7 +33,7 @@ const callsOut: Stories = {
     s.reply(invite, 180);
     s.to(50_000);
   }),
-  'nobody answers': scene((s) => {
+  'no response to the INVITE': scene((s) => {
     s.invite();
     s.to(50_000);
   }),
@@ -46,7 +46,7 @@ const callsOut: Stories = {
     s.reply(s.heard('INVITE'), 487);
     s.to(50_000);
   }),
-  'hung up before any answer: the CANCEL waits for one (9.1)': scene((s) => {
+  'hung up before any response: the CANCEL waits for one (9.1)': scene((s) => {
     const call = s.invite();
     s.to(10);
     call.hangUp();
@@ -57,7 +57,7 @@ const callsOut: Stories = {
     s.reply(s.heard('INVITE'), 487);
     s.to(50_000);
   }),
-  'hung up before any answer, and none ever comes': scene((s) => {
+  'hung up before any response, and none arrives': scene((s) => {
     s.invite().hangUp();
     s.to(50_000);
   }),
@@ -69,7 +69,7 @@ const callsOut: Stories = {
     call.hangUp();
     s.to(50_000);
   }),
-  'the CANCEL is answered, the INVITE never: over after 64 * T1': scene((s) => {
+  'the CANCEL gets a response but the INVITE does not: ends after 64 * T1': scene((s) => {
     s.onHeard = answering(s, { INVITE: [180], CANCEL: [200] });
     const call = s.invite();
     s.to(1000);
@@ -86,7 +86,7 @@ const callsOut: Stories = {
     s.reply(invite, 200, { ...answer, tag: 'two' });
     s.to(50_000);
   }),
-  'a 200 that comes when the call has failed is acknowledged and gets a BYE': scene((s) => {
+  'a 200 after the call has failed is acknowledged and gets a BYE': scene((s) => {
     s.onHeard = answering(s, { INVITE: [180], CANCEL: [200], BYE: [200] });
     const call = s.invite();
     s.to(1000);
@@ -96,14 +96,14 @@ const callsOut: Stories = {
     call.hangUp();
     s.to(50_000);
   }),
-  'nobody answers the BYE': scene((s) => {
+  'no response to the BYE': scene((s) => {
     s.onHeard = answering(s, { INVITE: [200] });
     const call = s.invite();
     s.to(100);
     call.hangUp();
     s.to(50_000);
   }),
-  'both hang up at once': scene((s) => {
+  'both sides hang up simultaneously': scene((s) => {
     s.onHeard = answering(s, { INVITE: [200] });
     const call = s.invite();
     s.to(100);
@@ -117,7 +117,7 @@ const callsOut: Stories = {
 };
 
 const callsIn: Stories = {
-  'a call as it should be': scene((s) => {
+  'a normal call': scene((s) => {
     s.request('INVITE', { body: SDP });
     s.to(1000);
     s.incoming().answer(SDP);
@@ -127,14 +127,14 @@ const callsIn: Stories = {
     s.request('BYE', within(s, 2));
     s.to(50_000);
   }),
-  'the ACK never comes: the 200 again from T1 up to T2, then BYE (13.3.1.4)': scene((s) => {
+  'no ACK: the 200 is retransmitted from T1 up to T2, then BYE (13.3.1.4)': scene((s) => {
     s.onHeard = answering(s, { BYE: [200] });
     s.request('INVITE', { body: SDP });
     s.to(100);
     s.incoming().answer(SDP);
     s.to(50_000);
   }),
-  'the INVITE comes again: the last answer, no second call': scene((s) => {
+  'a retransmitted INVITE gets the last response and starts no second call': scene((s) => {
     const invite = s.request('INVITE', { body: SDP });
     s.to(500);
     s.send(invite);
@@ -154,7 +154,7 @@ const callsIn: Stories = {
     s.request('ACK', { branch: branchOf(invite), toTag: 'x' });
     s.to(50_000);
   }),
-  'the CANCEL comes after our 200: answered, and without effect (9.2)': scene((s) => {
+  'a CANCEL after our 200 gets a response and has no effect (9.2)': scene((s) => {
     const invite = s.request('INVITE', { body: SDP });
     s.to(1000);
     s.incoming().answer(SDP);
@@ -165,11 +165,11 @@ const callsIn: Stories = {
     s.request('BYE', within(s, 2));
     s.to(50_000);
   }),
-  'a CANCEL for nothing': scene((s) => {
+  'a CANCEL without a matching transaction': scene((s) => {
     s.request('CANCEL');
     s.to(50_000);
   }),
-  'the same INVITE by another way was forked and merged: 482 (8.2.2.2)': scene((s) => {
+  'a merged request gets 482 (8.2.2.2)': scene((s) => {
     s.request('INVITE', { body: SDP });
     s.to(10);
     s.request('INVITE', { body: SDP, branch: 'z9hG4bK-elsewhere' });
@@ -191,7 +191,7 @@ const callsIn: Stories = {
     s.request('ACK', { ...within(s, 1), branch: 'z9hG4bK-ack' });
     s.to(50_000);
   }),
-  'the caller hangs up while its re-INVITE waits for our answer: 487 to that (15.1.2)': scene(
+  'the caller hangs up during its re-INVITE, which gets 487 (15.1.2)': scene(
     (s) => {
       establish(s);
       s.request('INVITE', { ...within(s, 2), body: SDP });
@@ -203,7 +203,7 @@ const callsIn: Stories = {
     },
     { onEvent: () => {} },
   ),
-  'a re-INVITE is cancelled: 487, and the call stands': scene(
+  'a re-INVITE is canceled: 487, and the call continues': scene(
     (s) => {
       establish(s);
       s.request('INVITE', { ...within(s, 2), body: SDP });
