@@ -293,6 +293,6 @@ export function refusedByCost({ totalUsd, lateUsd, missing, unpriced }: CostEsti
     totalUsd > costUsdMax ? '' : ' if its instances join as late as --join-within allows and spot instances cost the on-demand price';
   const usd = formatUsd(totalUsd > costUsdMax ? totalUsd : lateUsd);
   const message = `the launch may cost ${usd}${late}, but --max-cost is ${formatUsd(costUsdMax)}`;
-  const hint = `use fewer instances, a shorter ${late === '' ? '--max-wall' : '--join-within'}, or a higher --max-cost`;
+  const hint = `use fewer instances, a shorter ${late === '' ? '--max-run-time' : '--join-within'}, or a higher --max-cost`;
   return [...unknown, { code: 'QUILT_COST_OVER', message, hint }];
 }

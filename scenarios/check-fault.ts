@@ -8,6 +8,7 @@ import type { FaultRegistry, FaultType } from '../node/faults/fault.ts';
 import type { Fault, FaultActor, HostPick } from '../node/plan/fault-types.ts';
 import { groupsInTrouble } from '../node/plan/trouble.ts';
 import { type Checking, check, checkInput, type Mapping, type Path } from './check-shape.ts';
+import { pathAsWritten, withStandardKeys } from './key-aliases.ts';
 import { keyText } from './problems.ts';
 import { faultFields } from './schema.ts';
 
@@ -105,7 +106,7 @@ const depthOf = (value: unknown): number =>
 
 function optionsOf(checking: Checking, type: FaultType, written: unknown, path: Path, groups: FaultFacts['groups']) {
   const given = written ?? [{}, true].find((nothing) => type.options.safeParse(nothing).success);
-  if (given === undefined) return complain(checking, path, 'needs a value', `e.g. ${JSON.stringify(type.example)}`);
+  if (given === undefined) return complain(checking, path, 'needs a value', `e.g. ${JSON.stringify(withStandardKeys(type.example))}`);
   const options = checkInput(checking, type.options, given, path);
   if (options === null) return null;
   if (Buffer.byteLength(JSON.stringify(given)) > OPTIONS_BYTES_MAX)
@@ -131,5 +132,5 @@ export function readFaultByHand(name: string, given: FaultByHand, facts: FaultFa
   const written = { for: given.for, where: given.where, pick: given.pick, [given.type]: given.options };
   const fault = checkFault(checking, name, written, [], facts);
   if (fault !== null) return ok(fault);
-  return fail(...checking.findings.map(({ path, part: _, ...problem }) => ({ ...problem, key: keyText(path) })));
+  return fail(...checking.findings.map(({ path, part: _, ...problem }) => ({ ...problem, key: keyText(pathAsWritten(written, path)) })));
 }

@@ -3,6 +3,7 @@
 
 import type { ZodType } from 'zod';
 import { coerceAt } from './coerce.ts';
+import { withSchemaKeys } from './key-aliases.ts';
 import { type Finding, findingsOf } from './shape-problems.ts';
 
 export type Path = readonly PropertyKey[];
@@ -20,7 +21,8 @@ export interface Checking {
 }
 
 /** `input` is the value that the schema accepted, for callers that must parse it again. `output` is the parsed result. */
-export function checkInput<T>(checking: Checking, schema: ZodType<T>, value: unknown, path: Path): { input: unknown; output: T } | null {
+export function checkInput<T>(checking: Checking, schema: ZodType<T>, written: unknown, path: Path): { input: unknown; output: T } | null {
+  const value = withSchemaKeys(schema, written, path, checking.findings);
   const parsed = schema.safeParse(value);
   if (parsed.success) return { input: value, output: parsed.data };
   let { issues } = parsed.error;

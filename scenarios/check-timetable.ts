@@ -109,7 +109,7 @@ export function checkTimetable(checking: Checking, tree: Mapping, all: readonly 
     }
     if (hasSteady && fault.when.kind === 'at' && fault.when.atMs < steadyOverMs) {
       const message = `is too early: the steady state is evaluated over the preceding ${formatDuration(steadyOverMs)}`;
-      const hint = 'start it later, or shorten steadyOver';
+      const hint = 'start it later, or shorten steadyWindow';
       checking.remarks.push({ path: [...path, 'at'], part: 'value', code: 'QUILT_ODD_VALUE', message, hint });
     }
   }

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import type { FaultRegistry } from '../node/faults/fault.ts';
 import type { EndpointKind } from './endpoint-kind.ts';
+import { STANDARD_KEYS } from './key-aliases.ts';
 import { faultsShapeOf, scenarioShape } from './schema.ts';
 
 type Json = { [key: string]: unknown };
@@ -36,8 +37,27 @@ export const editorSchemaText = (kinds: readonly EndpointKind[], faultTypes: Fau
 /** Reused schemas go under $defs, with names that are unique to this schema. */
 function generate(schema: z.ZodType, name: string): Json {
   const whole = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any', reused: 'ref' });
-  const text = JSON.stringify(allowVariables(whole)).replaceAll(/(?<=["/])__schema(\d+)(?=")/g, `${name}$1`);
+  const text = JSON.stringify(allowVariables(addStandardKeys(whole))).replaceAll(/(?<=["/])__schema(\d+)(?=")/g, `${name}$1`);
   return JSON.parse(text) as Json;
+}
+
+/** Adds the standard name of each key that has one, and marks the older name as deprecated. Either name satisfies `required`. */
+function addStandardKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(addStandardKeys);
+  if (!isJson(value)) return value;
+  const copy = Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, addStandardKeys(inner)]));
+  if (copy.type !== 'object' || !isJson(copy.properties)) return copy;
+  const properties = copy.properties;
+  for (const [older, standard] of STANDARD_KEYS) {
+    const field = properties[older];
+    if (!isJson(field) || standard in properties) continue;
+    properties[standard] = field;
+    properties[older] = { ...field, description: `Older name of ${standard}.`, deprecated: true };
+    if (!Array.isArray(copy.required) || !copy.required.includes(older)) continue;
+    copy.required = copy.required.filter((key) => key !== older);
+    copy.allOf = [...((copy.allOf as Json[] | undefined) ?? []), { oneOf: [{ required: [standard] }, { required: [older] }] }];
+  }
+  return copy;
 }
 
 const WANTS_MORE_THAN_TEXT: ReadonlySet<unknown> = new Set(['number', 'integer', 'boolean']);
@@ -49,9 +69,9 @@ function allowVariables(value: unknown): unknown {
   const copy = Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, allowVariables(inner)]));
   const isPatterned = copy.type === 'string' && copy.pattern !== undefined;
   if (!WANTS_MORE_THAN_TEXT.has(copy.type) && !isPatterned) return copy;
-  const { description, default: initial, ...strict } = copy;
+  const { description, default: initial, deprecated, ...strict } = copy;
   const notes = { ...(description === undefined ? {} : { description }), ...(initial === undefined ? {} : { default: initial }) };
-  return { ...notes, anyOf: [strict, VARIABLE] };
+  return { ...notes, ...(deprecated === undefined ? {} : { deprecated }), anyOf: [strict, VARIABLE] };
 }
 
 function at(json: Json, ...path: readonly string[]): Json {

@@ -48,7 +48,7 @@ function namesOfGroup(
       ...columns,
       'endpoint.index',
       'endpoint.id',
-      'endpoint.life',
+      'endpoint.session',
       'group.name',
     ],
     // If the type is unknown or does not list its names, any message.* name is accepted.

@@ -24,6 +24,7 @@ import { type Checking, check, type Mapping, mappingOf } from './check-shape.ts'
 import { checkThresholds, type Emitting, type EmittingFacts } from './check-thresholds.ts';
 import { checkTimetable, writtenFaults } from './check-timetable.ts';
 import { type EndpointKind, NO_FILES, type ScenarioFiles } from './endpoint-kind.ts';
+import { pathAsWritten, withSchemaKeys } from './key-aliases.ts';
 import { namesAt } from './names-at.ts';
 import { keyText } from './problems.ts';
 import { groupShape, isName, scalarSections, scenarioShape } from './schema.ts';
@@ -63,12 +64,13 @@ export function parseScenario(text: string, fileName: string, options: ParseOpti
   const targets = resolveTargets(resolved, mappingOf(root).targets);
   const loaded = loadTables(mappingOf(root).data, resolved, files);
   const substituted = substituteTree(root, resolved, namesAt(mappingOf(root), loaded.tables, options.endpointTypes));
+  const findings = [...resolved.findings, ...loaded.findings];
   const work: Work = {
-    tree: mappingOf(substituted.value),
+    tree: mappingOf(withSchemaKeys(scenarioShape, substituted.value, [], findings)),
     substituted,
-    findings: [...resolved.findings, ...loaded.findings],
+    findings,
     remarks: [],
-    isFromVariable: (path) => substituted.replaced.has(pathKey(path)),
+    isFromVariable: (path) => substituted.replaced.has(pathKey(pathAsWritten(root, path))),
   };
   checkTopLevel(work);
   checkTargets(mappingOf(root).targets, targets, resolved, work.findings);
@@ -226,7 +228,8 @@ function behaviorOf(work: Work, kind: EndpointKind, raw: Mapping, path: readonly
 function placed({ substituted }: Work, findings: readonly Finding[], source: Source, file: string): Problem[] {
   const problems: Problem[] = [];
   for (const finding of findings) {
-    const { path, part, code, message, hint } = asSpelled(finding, source.spellingOf(finding.path));
+    const path = pathAsWritten(source.value, finding.path);
+    const { part, code, message, hint } = asSpelled(finding, source.spellingOf(path));
     if (code !== 'QUILT_REFERENCE' && code !== 'QUILT_REFERENCE_UNKNOWN' && substituted.poisoned.has(pathKey(path))) continue;
     const shown = { code, message, ...(hint === undefined ? {} : { hint }) };
     const first = String(path[0] ?? '');

@@ -3,6 +3,7 @@
 
 import type { ZodType, z } from 'zod';
 import { nearest, suggestion } from '../node/base/suggest.ts';
+import { standardKey } from './key-aliases.ts';
 
 /** A problem that has no position in the file yet. `part` tells whether the key or the value is wrong. */
 export interface Finding {
@@ -128,10 +129,19 @@ const OF_LOAD: Readonly<Record<string, string>> = {
   rate: 'rate: 10',
 };
 
-export const hintForKey = (key: string, known: readonly string[]): string => habitHint(key, known) ?? suggestion(key, known);
+/** Returns the known key that is closest under either of its names. */
+function nearestKey(key: string, known: readonly string[]): string | null {
+  const near = nearest(key, [...new Set([...known.map(standardKey), ...known])]);
+  return known.find((each) => each === near || standardKey(each) === near) ?? null;
+}
+
+export function hintForKey(key: string, known: readonly string[]): string {
+  const near = nearestKey(key, known);
+  return habitHint(key, known) ?? (near === null ? suggestion(key, known.map(standardKey)) : `did you mean ${standardKey(near)}?`);
+}
 
 function adviceForKey(key: string, known: readonly string[]): Pick<ShapeFinding, 'hint' | 'meantKey'> {
-  return { hint: hintForKey(key, known), meantKey: habitHint(key, known) === null ? nearest(key, known) : null };
+  return { hint: hintForKey(key, known), meantKey: habitHint(key, known) === null ? nearestKey(key, known) : null };
 }
 
 function habitHint(key: string, known: readonly string[]): string | null {

@@ -23,7 +23,7 @@ const more: Readonly<Record<string, readonly string[]>> = {
   ],
   hls: [
     '# To give some viewers a slow network:',
-    '# lines: [{ share: 10%, down: 1.5Mbit, delay: 80ms }]',
+    '# networks: [{ percentage: 10%, down: 1.5Mbit, delay: 80ms }]',
     '# verify: true              # a sample of the viewers validates the segments',
   ],
   webrtc: ['  # token: secret', '# Media that comes from another address needs a line under targets, as media: 10.0.0.21:*'],
@@ -163,8 +163,8 @@ const bodies: Readonly<Record<StarterType, string>> = {
         - { ramp: 0, over: 5s }
     behavior:
       url: \${targets.api}/live/master.m3u8
-      lines:                   # network conditions; the remaining viewers are not limited
-        - { share: 10%, down: 1.5Mbit, delay: 80ms }
+      networks:                   # network conditions; the remaining viewers are not limited
+        - { percentage: 10%, down: 1.5Mbit, delay: 80ms }
       # quality: lowest        # or highest, buffer; auto chooses as browsers do
       # verify: true           # a sample of the viewers validates the segments
       # before: [{ url: \${targets.api}/api/login, json: { user: ann, password: secret } }]

@@ -6,6 +6,7 @@ import { nearest, suggestion } from '../node/base/suggest.ts';
 import { urlEscape } from '../node/plan/filters.ts';
 import { malformedReference, nameHint, namesIn, putIn, type Scalar } from '../node/plan/substitute.ts';
 import { numberIn, THOUSANDS, WORDS } from './coerce.ts';
+import { OLDER_PLACEHOLDERS, withPlanPlaceholders } from './key-aliases.ts';
 import { isName, variableShape } from './schema.ts';
 import { type Finding, findingsOf } from './shape-problems.ts';
 
@@ -153,7 +154,7 @@ export function substituteTree(tree: unknown, resolved: Resolved, namesAt: Names
       const put = typeof asJson === 'number' ? asJson : putIn(value, resolved.known, escapeAt);
       if (put !== value) replaced.add(pathKey(path));
       if (namesIn(value).some((name) => resolved.standIns.has(name))) poisoned.add(pathKey(path));
-      return put;
+      return typeof put === 'string' ? withPlanPlaceholders(put) : put;
     }
     if (Array.isArray(value)) return value.map((item, index) => visit(item, [...path, index], isJson));
     if (!isMapping(value)) return value;
@@ -179,6 +180,7 @@ function checkReferences(text: string, path: readonly PropertyKey[], resolved: R
   for (const name of namesIn(text)) {
     if (resolved.known.has(name) || local.includes(name) || local.some((family) => family.endsWith('.') && name.startsWith(family)))
       continue;
+    if (local.some((standard) => OLDER_PLACEHOLDERS.get(standard) === name)) continue;
     const hint = hintForReference(name, local, [...local.filter((word) => !word.endsWith('.')), ...resolved.known.keys()]);
     resolved.findings.push({ path, part: 'value', code: 'QUILT_REFERENCE_UNKNOWN', message: `\${${name}} is not defined here`, hint });
   }

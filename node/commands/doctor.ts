@@ -13,6 +13,7 @@ import { type ArtifactFlags, artifactsOption, openWorkingStore, s3Options } from
 import { examineClouds, isBroken, leastRights, showClouds } from './parts/doctor-clouds.ts';
 import { examine, type Finding, findExecutable } from './parts/doctor-parts.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
+import { aliased } from './parts/flag-aliases.ts';
 import { type SourceFlags, sourceOptions } from './parts/source-flags.ts';
 
 const installMinutesMax = 5;
@@ -136,7 +137,9 @@ export function command(): Command {
       (text, all: string[]) => [...all, text],
       [],
     )
-    .option('--rights', 'with --cloud, print the minimum permissions for launch without contacting the provider')
+    .addOption(
+      aliased(new Option('--permissions', 'with --cloud, print the minimum permissions for launch without contacting the provider')),
+    )
     .addOption(
       new Option(
         '--scout [file]',

@@ -2,7 +2,7 @@
 // or artifact store (stored-report.ts), and prints it as the run did. It also writes the analysis as an HTML page and
 // in formats for other tools (report-files.ts).
 
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { err, out } from '../adapters/terminal.ts';
 import { WINDOWS_ABSENT_HINT } from '../report/absent-windows.ts';
 import { type AnalyzedRun, analyze } from '../report/analysis/analyze.ts';
@@ -18,6 +18,7 @@ import { s3Options } from './parts/artifact-store.ts';
 import { latestRun, localTarget } from './parts/control-client.ts';
 import { type FetchedReport, readFetchedReport } from './parts/coordinator-analysis.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
+import { aliased } from './parts/flag-aliases.ts';
 import { wantsColor } from './parts/live-board.ts';
 import { type OpenFlags, openRun } from './parts/open-run.ts';
 import { PathArgument } from './parts/path-argument.ts';
@@ -124,10 +125,13 @@ export function command(): Command {
     .option('--json', 'print the summary as JSON')
     .option('--timeline', 'print per-second metrics as JSON columns')
     .option('--out <format=file>', 'write the analysis to a file as html, json, csv or hlog; repeatable', fileArgument)
-    .option(
-      '--mark <time=text>',
-      'annotate the charts, e.g. with a deployment: 1m30s=v2 or 2026-03-01T14:05:00Z=v2; repeatable',
-      markArgument,
+    .addOption(
+      aliased(
+        new Option(
+          '--annotate <time=text>',
+          'annotate the charts, e.g. with a deployment: 1m30s=v2 or 2026-03-01T14:05:00Z=v2; repeatable',
+        ),
+      ).argParser(markArgument),
     )
     .option('--schema', 'print the JSON Schema of --out json')
     .option('--raw', 'read all stored metrics instead of the checkpoint of a large run')

@@ -6,9 +6,10 @@ import { Command, Option } from 'commander';
 import { checkOptions, FIELDS } from '../../tools/target/options.ts';
 import { err, isTty, out } from '../adapters/terminal.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
+import { aliased } from './parts/flag-aliases.ts';
 
 const options = FIELDS.map((field) => {
-  const option = new Option(`--${field.flag} <${'min' in field ? 'number' : 'text'}>`, field.about);
+  const option = aliased(new Option(`--${field.flag} <${'min' in field ? 'number' : 'text'}>`, field.about));
   if ('choices' in field) option.choices(field.choices);
   // Number('') would be zero.
   else if ('min' in field) option.argParser((text) => (text.trim() === '' ? Number.NaN : Number(text)));

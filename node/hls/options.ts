@@ -34,7 +34,9 @@ export const streamFields = {
       }),
     )
     .max(20)
-    .refine((lines) => lines.reduce((sum, { share }) => sum + share, 0) <= 1 + 1e-9, { message: 'the shares add up to more than 100%' })
+    .refine((lines) => lines.reduce((sum, { share }) => sum + share, 0) <= 1 + 1e-9, {
+      message: 'the percentages add up to more than 100%',
+    })
     .optional()
     .describe('Slow network links for fractions of the viewers. The other viewers are not throttled.'),
   verify: z

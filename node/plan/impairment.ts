@@ -140,14 +140,15 @@ export const mixShape = z
     const list: z.output<typeof partShape>[] = typeof written === 'string' ? [{ preset: written }] : [written].flat();
     const parts = list.map((part) => ({ name: part.name ?? part.preset ?? 'impaired', share: part.share ?? 1, ...impairmentOf(part) }));
     const total = parts.reduce((sum, { share }) => sum + share, 0);
-    if (total > 1 + 1e-9) context.addIssue(`the shares add up to ${percentText(total)}: give each part a \`share\`, at most 100% in total`);
+    if (total > 1 + 1e-9)
+      context.addIssue(`the percentages add up to ${percentText(total)}: give each part a \`percentage\`, at most 100% in total`);
     const taken = [CLEAN_NETWORK, ...parts.map(({ name }) => name)].find((name, index, all) => all.indexOf(name) < index);
     if (taken !== undefined) context.addIssue(`the name '${taken}' is already in use: give each part a unique \`name\``);
     return parts;
   })
   .meta({
     description:
-      'Network conditions of the callers: a preset, explicit values, or a list of these with a `share` each. For h323, rtp, sip and webrtc.',
+      'Network conditions of the callers: a preset, explicit values, or a list of these with a `percentage` each. For h323, rtp, sip and webrtc.',
   });
 
 export const percentText = (share: number): string => `${Number((share * 100).toFixed(4))}%`;

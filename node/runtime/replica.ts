@@ -47,7 +47,7 @@ export function offenseNote({ kind, node }: Offense, state: NodeState): Note {
   const text =
     kind === 'forgery'
       ? `voter ${name} sent forged statistics, which were rejected`
-      : `${name} used up its budget of ${budget} for statistics, so its further windows count as missing; use fewer distinct tags, or raise --max-wall`;
+      : `${name} used up its budget of ${budget} for statistics, so its further windows count as missing; use fewer distinct tags, or raise --max-run-time`;
   return { kind: 'trouble', level: 'error', text };
 }
 

@@ -28,5 +28,5 @@ export function clashIn(pages: readonly Page[], tag: string, changes: readonly C
     if (held !== undefined) return `the fault ${other.name} is already changing ${held.holds}: schedule them one after the other`;
   }
   if (others.length < atOnce) return null;
-  return `the limit of concurrent faults in scout.yaml is ${atOnce}, and this host already has ${others.map(({ name }) => name).join(', ')}: wait, or raise allow.atOnce`;
+  return `the limit of concurrent faults in scout.yaml is ${atOnce}, and this host already has ${others.map(({ name }) => name).join(', ')}: wait, or raise allow.maxConcurrent`;
 }

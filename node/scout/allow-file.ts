@@ -7,6 +7,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import { numberIn } from '../../scenarios/coerce.ts';
+import { pathAsWritten, withSchemaKeys } from '../../scenarios/key-aliases.ts';
 import { keyText } from '../../scenarios/problems.ts';
 import { type Finding, findingsOf } from '../../scenarios/shape-problems.ts';
 import { readSource, SCENARIO_BYTES_MAX } from '../../scenarios/source-map.ts';
@@ -136,12 +137,17 @@ export function readScoutFile(file: string, types?: readonly string[]): Result<S
 export function parseScoutFile(written: string, file: string, types?: readonly string[]): Result<ScoutFile> {
   const source = readSource(written, file);
   if (!source.ok) return source;
-  const { value, problems, placeOf } = source.value;
+  const { value: root, problems, placeOf } = source.value;
+  const duplicates: Finding[] = [];
+  const value = withSchemaKeys(fileShape, root, [], duplicates);
   const parsed = fileShape.safeParse(value ?? {});
   const findings = parsed.success
     ? [...unknownNames(parsed.data, 'processes', Object.keys(parsed.data.processes)), ...unknownNames(parsed.data, 'faults', types)]
     : findingsOf(parsed.error.issues, fileShape, value, []);
-  const placed = findings.map(({ path: at, part, ...finding }) => ({ ...finding, file, key: keyText(at), ...placeOf(at, part) }));
+  const placed = [...duplicates, ...findings].map(({ path: found, part, ...finding }) => {
+    const at = pathAsWritten(root, found);
+    return { ...finding, file, key: keyText(at), ...placeOf(at, part) };
+  });
   return parsed.success && problems.length + placed.length === 0 ? ok(parsed.data) : fail(...problems, ...placed);
 }
 

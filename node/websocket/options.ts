@@ -131,7 +131,7 @@ export const sessionFields = {
         .optional()
         .describe('Every endpoint in the group should receive each message. ws_audience reports the fraction that did.'),
     })
-    .refine(({ toAll, id }) => toAll !== true || id !== undefined, { message: 'toAll needs id to identify messages' })
+    .refine(({ toAll, id }) => toAll !== true || id !== undefined, { message: 'broadcast needs id to identify messages' })
     .optional()
     .describe('Measures ws_delivery: the time from the scheduled sending by another endpoint until the message arrives.'),
   ping: durationShape.optional().describe('Interval between WebSocket pings. ws_ping measures the time until the pong.'),

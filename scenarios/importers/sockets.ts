@@ -42,7 +42,7 @@ export function socketBehavior(socket: SentSocket, journey: Journey): Step | nul
     ...(protocol === undefined ? {} : { protocol }),
     ...(protocols.length === 0 || protocol !== undefined ? {} : { subprotocols: protocols }),
     ...(headers.length === 0 ? {} : { headers: Object.fromEntries(headers) }),
-    ...(hello.length === 0 ? {} : { hello }),
+    ...(hello.length === 0 ? {} : { onOpen: hello }),
   };
   const before = callsFor(behavior, journey);
   const isByCookie = before?.length === 0 && headerOf(socket, 'cookie') !== undefined;

@@ -8,6 +8,7 @@ import { join, resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { createLaunchJournal } from '../../bootstrap/launch-journal.ts';
 import { decodeTicket } from '../../bootstrap/ticket.ts';
+import { OLDER_FLAGS } from '../../node/commands/parts/flag-aliases.ts';
 import { makePlan } from '../../node/plan/plan.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { loadFaultTypes } from '../../node/runtime/fault-registry.ts';
@@ -118,7 +119,8 @@ describe.each(readdirSync(folder))('release %s', (release) => {
   });
 
   it.each(readdirSync(path('help')).map((name) => name.replace('.txt', '')))('had a command %s whose flags still exist', (verb) => {
-    expect(flagsIn(quilt(path(), verb, '--help'))).toEqual(expect.arrayContaining(flagsIn(read('help', `${verb}.txt`))));
+    const accepted = flagsIn(quilt(path(), verb, '--help')).flatMap((flag) => [flag, OLDER_FLAGS.get(flag) ?? flag]);
+    expect(accepted).toEqual(expect.arrayContaining(flagsIn(read('help', `${verb}.txt`))));
   });
 });
 

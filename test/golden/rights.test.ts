@@ -8,7 +8,7 @@ import { loadCloudType } from '../../node/runtime/cloud-registry.ts';
 const HEADER = `# Cloud permissions
 
 This page lists the minimum permissions that [\`launch\`](cloud.md) needs at each provider: an IAM policy for AWS, a custom role for GCE,
-and access rules for an OpenStack application credential. \`quilt-swarm doctor --cloud NAME --rights\` prints the same text. A test
+and access rules for an OpenStack application credential. \`quilt-swarm doctor --cloud NAME --permissions\` prints the same text. A test
 generates this page from the API calls that the code declares, so do not edit it by hand.
 
 Your credentials are never sent to an instance. An instance receives the ticket, and ends by its provider's own mechanism: power-off on

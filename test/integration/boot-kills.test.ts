@@ -84,7 +84,7 @@ targets: { api: '${url}' }
     const port = 4101 + 100 * (number % AT_ONCE);
     const known = new Set(lab.machines);
     const on = ['--on', `aws:${BOOTED_REGION}:${BOOTED_TYPE}=1`, '--host', lab.address, '--mesh-port', String(port)];
-    const limits = ['--join-within', '60s', '--max-wall', '3m', '--yes', '--quiet'];
+    const limits = ['--join-within', '60s', '--max-run-time', '3m', '--yes', '--quiet'];
     const child = spawn(process.execPath, [program, 'launch', '../killed.yaml', ...on, ...limits], {
       cwd,
       env: { ...process.env, ...ec2.environment },

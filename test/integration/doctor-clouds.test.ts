@@ -86,10 +86,10 @@ describe('doctor --cloud', () => {
   });
 
   it('prints the permissions that a launch needs, without credentials', async () => {
-    const { Version, Statement } = JSON.parse((await doctor(['--cloud', 'aws', '--rights'])).out);
+    const { Version, Statement } = JSON.parse((await doctor(['--cloud', 'aws', '--permissions'])).out);
     expect(Version).toBe('2012-10-17');
     expect(Statement.length).toBeGreaterThan(3);
-    expect((await doctor(['--cloud', 'gce', '--rights'])).out).toContain('- compute.instances.create');
+    expect((await doctor(['--cloud', 'gce', '--permissions'])).out).toContain('- compute.instances.create');
   });
 
   it.each([

@@ -162,10 +162,10 @@ test('tears the meeting down after Ctrl-C', async () => {
   expect(requests.at(-1)).toBe('DELETE /meetings/m1');
 });
 
-test('fails an endpoint that outlasts --max-wall', async () => {
+test('fails an endpoint that outlasts --max-run-time', async () => {
   const { journey } = await startServer();
   const users = journey({ requests: [{ url: '/poll', until: { value: 'a', equals: 'b' } }] });
-  const run = await runOnce(kit, { groups: { users } }, '--max-wall', '1s');
+  const run = await runOnce(kit, { groups: { users } }, '--max-run-time', '1s');
   expect(run).toMatchObject({ code: 99, results: { users: expect.stringContaining('not finished after 1s') } });
 });
 

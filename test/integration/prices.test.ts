@@ -47,7 +47,7 @@ describe('prices', () => {
   });
 
   it.skipIf(!hasLibrary)('are refreshed, cached, and used by the next estimate', async () => {
-    const mix = ['plan', scenario, '--mix', 'aws:eu-central-1', '--spot-share', '100', '--json'];
+    const mix = ['plan', scenario, '--mix', 'aws:eu-central-1', '--spot-percent', '100', '--json'];
     expect(JSON.parse((await quilt(...mix)).out).machines[0].markets).toEqual(['on-demand']);
     expect(await quilt('prices', '--refresh', 'aws:eu-central-1')).toMatchObject({
       code: 0,

@@ -162,7 +162,10 @@ describe.skipIf(process.platform !== 'linux')('a fault on a host', () => {
     });
     const pause = play(hands, PAUSE);
     await pause.first;
-    expect(await play(hands, faultOf('command', 'half')).last).toEqual({ is: 'refused', why: expect.stringContaining('allow.atOnce') });
+    expect(await play(hands, faultOf('command', 'half')).last).toEqual({
+      is: 'refused',
+      why: expect.stringContaining('allow.maxConcurrent'),
+    });
     await Promise.all([copy.heal(), pause.heal()]);
     expect(await second()).toContain('run first is injecting faults on this host');
     await hands.close();

@@ -19,7 +19,7 @@ const report = (...words: string[]) => spawnSync(process.execPath, [entry, 'repo
 const read = (name: string): string => readFileSync(join(cwd, name), 'utf8');
 
 it('writes the page into the run folder, with its annotations', () => {
-  expect(report('run', '--mark', '3s=build <412>')).toMatchObject({ status: 0, stderr: 'written: run/report.html\n' });
+  expect(report('run', '--annotate', '3s=build <412>')).toMatchObject({ status: 0, stderr: 'written: run/report.html\n' });
   expect(read('run/report.html')).toMatch(/build &[#\w]+;412/);
 });
 
@@ -34,6 +34,6 @@ it('writes only the requested outputs with --json', () => {
   expect(existsSync(join(cwd, 'report.html'))).toBe(false);
 });
 
-it.each(['--out=pdf=x', '--out=csv=nowhere/x', '--mark=14:05=v2'])('rejects %s before reading the run', (flag) => {
+it.each(['--out=pdf=x', '--out=csv=nowhere/x', '--annotate=14:05=v2'])('rejects %s before reading the run', (flag) => {
   expect(report('run', flag)).toMatchObject({ status: EXIT.badConfiguration, stdout: '' });
 });

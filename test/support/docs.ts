@@ -5,6 +5,7 @@
 import type { ZodType } from 'zod';
 import { BUILTIN_METRICS } from '../../node/report/builtin-metrics.ts';
 import type { MetricDeclaration } from '../../node/report/stats-types.ts';
+import { standardKey } from '../../scenarios/key-aliases.ts';
 
 export interface Block {
   readonly language: string;
@@ -112,7 +113,7 @@ interface Definition {
  */
 export function keysOf(schema: ZodType): Readonly<Record<string, ZodType>> | null {
   const { type, innerType, in: input, element, valueType, options, shape, getter } = schema.def as unknown as Definition;
-  if (type === 'object') return shape ?? null;
+  if (type === 'object') return Object.fromEntries(Object.entries(shape ?? {}).map(([key, field]) => [standardKey(key), field]));
   if (type === 'union') return (options ?? []).map(keysOf).find((keys) => keys !== null) ?? null;
   const next = innerType ?? input ?? element ?? valueType ?? getter?.();
   return next === undefined ? null : keysOf(next);

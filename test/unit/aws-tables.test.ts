@@ -78,7 +78,7 @@ describe('refusals', () => {
       'not authorized to perform: ec2:RunInstances with an explicit deny in a service control policy',
       /QUILT_AWS_TAGS/,
     ],
-    ['UnauthorizedOperation', 'You are not authorized to perform this operation.', /--rights/],
+    ['UnauthorizedOperation', 'You are not authorized to perform this operation.', /--permissions/],
     ['TypeError', 'Invalid character in header content ["authorization"]', /AWS_SECRET_ACCESS_KEY .* line break/],
   ])('%s with "%s" has a matching hint', (name, message, hint) => {
     const code = name === 'TypeError' ? { code: 'ERR_INVALID_CHAR' } : {};

@@ -45,9 +45,9 @@ describe('a rerun', () => {
     ],
     [
       'launch',
-      ['mine.yaml', '--on=local:eu:c1=1', '--max-cost', '5', '--max-wall', '1h'],
-      ['launch', 'mine.yaml', '--on=local:eu:c1=1', '--max-cost', '5', '--max-wall', '1h'],
-      ['--max-wall', '1h'],
+      ['mine.yaml', '--on=local:eu:c1=1', '--max-cost', '5', '--max-run-time', '1h'],
+      ['launch', 'mine.yaml', '--on=local:eu:c1=1', '--max-cost', '5', '--max-run-time', '1h'],
+      ['--max-run-time', '1h'],
     ],
   ])('%s %j', (verb, given, again, beyond) => {
     const kept = record(verb, given);

@@ -125,7 +125,7 @@ describe('scout files', () => {
     [['pick: all'], 'watching.yaml: '],
     [['where: { zone: c }'], 'none of these scouts has zone=c'],
     [['where: { host: unnamed }, search: { for: 3m }'], '2m at most'],
-    [['where: { role: api }', 'where: { role: api }, pick: all'], 'overlaps with f1, and allow.atOnce is 1'],
+    [['where: { role: api }', 'where: { role: api }, pick: all'], 'overlaps with f1, and allow.maxConcurrent is 1'],
   ])('cause a problem for %j', async (faults, told) => {
     expect((await planOf(...faults)).problems).toMatchObject([{ line: 5, message: expect.stringContaining(told) }]);
   });

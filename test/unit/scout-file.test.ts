@@ -39,7 +39,7 @@ describe('reading', () => {
   });
 
   it.each([
-    ['allow: { longst: 1m }', /did you mean longest/],
+    ['allow: { longst: 1m }', /did you mean maxDuration/],
     ['allow: { faults: [paus] }', /did you mean pause/],
     ['allow: { processes: [mixer] }', /not defined under processes/],
     ['allow: { ports: [70000] }', /1 to 65535/],
@@ -71,7 +71,7 @@ describe('permissions', () => {
   it('allows a fault within the permitted scope and duration', () => {
     const peers = ['10.1.2.0/24', '10.1.0.1', 'DB.example', { zone: 'b', role: 'media' }];
     expect(refusal({ processes: ['mixer'], ports: [10, 20], peers, paths: ['/srv/a', '/srv/a/b/'] })).toBeNull();
-    expect(refusal({}, 300_001)).toContain('allow.longest');
+    expect(refusal({}, 300_001)).toContain('allow.maxDuration');
   });
 
   it.each<Reach>([

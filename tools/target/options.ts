@@ -97,7 +97,7 @@ export const FIELDS = [
   { key: 'hlsKbps', flag: 'hls-kbps', initial: null, min: 1, max: 1e7, setting: true, about: 'download speed per segment, in kbit/s (default: unlimited)' },
   { key: 'webcastEventMs', flag: 'webcast-event-ms', initial: 10_000, min: 100, max: 3_600_000, setting: true, about: 'interval between events broadcast to webcast viewers' },
   { key: 'webcastPollMs', flag: 'webcast-poll-ms', initial: null, min: 1_000, max: 3_600_000, setting: true, about: 'interval between audience polls (default: only on request)' },
-  { key: 'webcastNewsMs', flag: 'webcast-news-ms', initial: 2_000, min: 100, max: 3_600_000, setting: true, about: 'minimum interval between updates of the viewer count or poll results' },
+  { key: 'webcastNewsMs', flag: 'webcast-update-ms', initial: 2_000, min: 100, max: 3_600_000, setting: true, about: 'minimum interval between updates of the viewer count or poll results' },
   { key: 'webcastChatRps', flag: 'webcast-chat-rps', initial: 10, min: 0, max: 10_000, setting: true, about: 'maximum number of chat messages per second broadcast to all viewers' },
 ] as const satisfies readonly AnyField[];
 

@@ -132,7 +132,7 @@ export const refusalRows: readonly Row[] = [
   {
     codes: ['UnauthorizedOperation', 'AccessDenied', 'AccessDeniedException', 'Client.UnauthorizedOperation'],
     cause: 'permission',
-    hint: 'attach the policy that doctor --cloud aws --rights prints to the user; it only allows instance roles named quilt-...',
+    hint: 'attach the policy that doctor --cloud aws --permissions prints to the user; it only allows instance roles named quilt-...',
   },
   {
     codes: ['AuthFailure.ServiceLinkedRoleCreationNotPermitted'],

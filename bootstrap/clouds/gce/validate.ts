@@ -61,7 +61,7 @@ export function wrongForm(order: LaunchOrder): readonly Refusal[] {
   wrong(
     !(runS >= RUN_S_MIN && runS <= RUN_S_MAX),
     `invalid instance lifetime of ${runS} s`,
-    `set --max-wall between ${RUN_S_MIN} s and 120 days`,
+    `set --max-run-time between ${RUN_S_MIN} s and 120 days`,
   );
   wrong(!Number.isInteger(meshPort) || meshPort < 0 || meshPort > 65_535, `invalid mesh port ${meshPort}`, 'use 1 to 65535, or 0 for none');
   wrong(image !== null && !IMAGE.test(image), `'${image}' is not a valid image`, `for example ${DEFAULT_IMAGE}; it must have cloud-init`);

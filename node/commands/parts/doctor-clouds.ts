@@ -1,5 +1,5 @@
 // `doctor --cloud NAME[:REGION]`: checks whether a launch at a provider would succeed (reachability, credentials,
-// permissions, quotas) without provisioning anything. With --rights, it prints the minimum permissions for a launch,
+// permissions, quotas) without provisioning anything. With --permissions, it prints the minimum permissions for a launch,
 // generated from the table of API calls.
 
 import type { CloudFinding, CloudType } from '../../../bootstrap/cloud.ts';

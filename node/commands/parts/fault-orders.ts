@@ -4,6 +4,7 @@
 import { randomBytes } from 'node:crypto';
 import { stringify } from 'yaml';
 import { readFaultByHand } from '../../../scenarios/check-fault.ts';
+import { withStandardKeys } from '../../../scenarios/key-aliases.ts';
 import { readSource } from '../../../scenarios/source-map.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import { nearest, suggestion } from '../../base/suggest.ts';
@@ -20,7 +21,7 @@ export const makeOrderId = (): string => `h${randomBytes(6).toString('hex')}`;
 
 /** Formats the type's example options as a user would type them. */
 export const exampleText = ({ example }: FaultType): string =>
-  stringify(example, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim();
+  stringify(withStandardKeys(example), { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim();
 
 function orderOf(status: StatusView, fault: FaultOrder): Result<Order> {
   const runId = runIdOf(status);

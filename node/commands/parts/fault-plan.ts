@@ -75,7 +75,7 @@ function rowOf(fault: PlannedFault, all: readonly PlannedFault[], hosts: readonl
   const answerOf = (host: KnownHost): HostAnswer => {
     const { atOnce } = host.file.allow;
     const others = besides(fault, all).filter((other) => isConcerned(host, other));
-    const crowded = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.atOnce is ${atOnce}`;
+    const crowded = `it overlaps with ${others.map(({ name }) => name).join(', ')}, and allow.maxConcurrent is ${atOnce}`;
     const refusal = refusalOf(host.file, longest, type) ?? (others.filter(isOnAll).length >= atOnce ? crowded : null);
     return { file: host.path, refusal, doubt: refusal === null && others.length >= atOnce ? crowded : null };
   };

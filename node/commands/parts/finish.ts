@@ -9,6 +9,7 @@ import { errLines, isTty } from '../../adapters/terminal.ts';
 import { clean, withoutKeys } from '../../base/clean-text.ts';
 import { EXIT, type ExitName, type Problem } from '../../base/errors.ts';
 import { type ListenAddress, parseListenAddress } from '../../base/host-port.ts';
+import { addOlderFlags } from './flag-aliases.ts';
 
 /** Sets the code with which the process exits once its command is done. */
 export function finish(exit: ExitName): void {
@@ -63,6 +64,7 @@ export function meantFlag(complaint: string, known: readonly (string | undefined
 
 /** Parses and runs one command. Commander prints usage errors, with a suggestion for a mistyped flag. */
 export async function runCommand(command: Command, argv: readonly string[]): Promise<number> {
+  addOlderFlags(command);
   command.exitOverride().showHelpAfterError(`(see quilt-swarm ${command.name()} --help)`);
   const write = complaintWriter(argv);
   command.configureOutput({

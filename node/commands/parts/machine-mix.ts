@@ -11,6 +11,7 @@ import { solveIntegerProgram } from '../../adapters/integer-program.ts';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { RosterMember } from '../../core/messages.ts';
 import { wholeNumber, wholePercent } from './finish.ts';
+import { aliased } from './flag-aliases.ts';
 import { costOfLaunch, type LaunchedPlan } from './launch-cost.ts';
 import { currentPrices } from './price-tables.ts';
 
@@ -34,7 +35,7 @@ export const machineOptions = (): Option[] => [
   new Option('--mix <cloud:region>', 'instead of --on, choose the cheapest instances in this region that can generate the load; repeatable')
     .argParser(collect)
     .default([], ''),
-  new Option('--spot-share <percent>', 'with --mix, maximum percentage of CPU cores on spot instances')
+  aliased(new Option('--spot-percent <percent>', 'with --mix, maximum percentage of CPU cores on spot instances'))
     .argParser(wholePercent(0, PERCENT_MAX))
     .default(0),
   new Option('--machines-max <count>', 'with --mix, maximum number of instances')

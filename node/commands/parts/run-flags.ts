@@ -8,6 +8,7 @@ import type { NodeLossPolicy } from '../../core/messages.ts';
 import { type ArtifactFlags, artifactOptions } from './artifact-store.ts';
 import { type Extras, openExtras, withOption } from './extras.ts';
 import { finishWithProblems, nameValue, underHeading } from './finish.ts';
+import { aliased } from './flag-aliases.ts';
 import { type ConsoleFlags, consoleOptions, consoleProblems } from './node-console.ts';
 import { durationArgument, lengthOption, rateOption, usersOption, variableOption, viewersOption } from './node-options.ts';
 import { type OutputFlags, outputOptions } from './outputs.ts';
@@ -40,9 +41,9 @@ export const runFlags = () => ({
       .env('QUILT_ON_COORDINATOR_LOSS'),
   ),
   maxWall: flag<number | undefined>(
-    new Option('--max-wall <duration>', "time limit for the whole run (default: the scenario's deadline)")
+    aliased(new Option('--max-run-time <duration>', "time limit for the whole run (default: the scenario's deadline)"))
       .argParser(durationArgument)
-      .env('QUILT_MAX_WALL'),
+      .env('QUILT_MAX_RUN_TIME'),
   ),
   with: flag<readonly string[]>(withOption()),
   quiet: flag<true | undefined>(new Option('--quiet', 'hide the live view and print only the summary')),

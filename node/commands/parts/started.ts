@@ -91,7 +91,8 @@ export function wordsAgain({ verb, nodes, words }: StartedRecord): readonly stri
   return [verb, ...kept, ...(verb === 'run' && !hasNodes ? ['-n', String(nodes)] : [])];
 }
 
-const FORM_FLAGS = /^(-e|--variable|-n|--nodes|--users|--viewers|--rate|--for|--on|--mix|--spot-share|--host|--max-cost)(=|$)/;
+const FORM_FLAGS =
+  /^(-e|--variable|-n|--nodes|--users|--viewers|--rate|--for|--on|--mix|--spot-percent|--spot-share|--host|--max-cost)(=|$)/;
 const FORM_FLAGS_JOINED = /^-[en]./;
 
 /** Returns the arguments for which Catapult's form has no field. */

@@ -19,7 +19,7 @@ export const machinesRequest = request(
   z.strictObject({
     on: z.array(placement).max(PLACEMENTS_MAX).describe('CLOUD:REGION:TYPE=N, as with --on.'),
     mix: z.array(placement).max(PLACEMENTS_MAX).describe('CLOUD:REGION, as with --mix. An alternative to `on`.'),
-    spotSharePercent: z.int().min(0).max(100).default(0).describe('Maximum percentage of spot capacity in a mix, as with --spot-share.'),
+    spotSharePercent: z.int().min(0).max(100).default(0).describe('Maximum percentage of spot capacity in a mix, as with --spot-percent.'),
     host: z
       .string()
       .regex(HOST)

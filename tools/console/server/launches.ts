@@ -91,7 +91,7 @@ const flagsOf = (
 
 /** Returns the arguments that `plan` and `launch` share. */
 export function planWords({ on, mix, spotSharePercent }: MachinesRequest): readonly string[] {
-  const share = mix.length > 0 && spotSharePercent > 0 ? ['--spot-share', String(spotSharePercent)] : [];
+  const share = mix.length > 0 && spotSharePercent > 0 ? ['--spot-percent', String(spotSharePercent)] : [];
   return [...on.flatMap((word) => ['--on', word]), ...mix.flatMap((place) => ['--mix', place]), ...share];
 }
 

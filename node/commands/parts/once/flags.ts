@@ -2,6 +2,7 @@
 
 import { type Command, Option } from 'commander';
 import type { Problem } from '../../../base/errors.ts';
+import { isOlderFlag } from '../flag-aliases.ts';
 
 export interface OnceFlags {
   readonly once?: true;
@@ -14,14 +15,14 @@ export const onceOptions = (): Option[] => [
 ];
 
 /** Every other flag concerns load, the swarm or the report. */
-const SUPPORTED = ['--once', '--show-secrets', '--variable', '--for', '--max-wall', '--with', '--json', '--no-color'];
+const SUPPORTED = ['--once', '--show-secrets', '--variable', '--for', '--max-run-time', '--with', '--json', '--no-color'];
 
 /** Settings from the environment are meant for load runs, so they are ignored instead of rejected. */
 export function onceFlagProblems(command: Command): Problem[] {
   const { once, showSecrets, for: stayMs } = command.opts<OnceFlags & { for?: number }>();
   const problem = (message: string, hint: string): Problem => ({ code: 'QUILT_ONCE_FLAG', message, hint });
   if (once !== true) return showSecrets === true ? [problem('--show-secrets requires --once', 'add --once, or remove the flag')] : [];
-  const given = command.options.filter((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
+  const given = command.options.filter((option) => !isOlderFlag(option) && command.getOptionValueSource(option.attributeName()) === 'cli');
   const unsupported = given.filter(({ long = '' }) => !SUPPORTED.includes(long));
   // An alias such as --viewers shares its value with the flag that it stands for.
   const names = [...Map.groupBy(unsupported, (option) => option.attributeName()).values()].map((same) =>

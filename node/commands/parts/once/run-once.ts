@@ -30,7 +30,7 @@ import { createRenderer } from './render.ts';
 
 /** Time that an endpoint without a natural end stays, unless --for is given. */
 const STAY_MS_DEFAULT = 3000;
-/** Time that the endpoints may take in addition to the stay, unless --max-wall is given. */
+/** Time that the endpoints may take in addition to the stay, unless --max-run-time is given. */
 const LIMIT_MS_DEFAULT = 120_000;
 
 export async function runOnce(file: string, flags: RunFlags & OnceFlags, extras: Extras): Promise<void> {

@@ -29,7 +29,7 @@ export async function runSchedule({ clock, runs, start, stayMs, limitMs, graceMs
   const staying = runs.filter(({ plan }) => plan.endsItself !== true);
   const aborted = Promise.race([
     interrupted.then(() => 'interrupted'),
-    after(limitMs).then(() => `not finished after ${formatDuration(limitMs)}; use --max-wall to allow more time`),
+    after(limitMs).then(() => `not finished after ${formatDuration(limitMs)}; use --max-run-time to allow more time`),
   ]);
   /** Resolves with the reason if the run is aborted, or with null when one of the events happens. */
   const waitFor = (...events: Promise<unknown>[]): Promise<string | null> => Promise.race([aborted, Promise.race(events).then(() => null)]);

@@ -1,0 +1,46 @@
+// Older names of command-line flags and their environment variables. They keep working, but are hidden from the help
+// text and from completion. Both names store their value under the older name's attribute.
+
+import { type Command, Option } from 'commander';
+
+/** Maps each standard flag or environment variable to its older name. */
+export const OLDER_FLAGS: ReadonlyMap<string, string> = new Map([
+  ['--annotate', '--mark'],
+  ['--max-run-time', '--max-wall'],
+  ['--permissions', '--rights'],
+  ['--spot-percent', '--spot-share'],
+  ['--webcast-update-ms', '--webcast-news-ms'],
+  ['QUILT_MAX_RUN_TIME', 'QUILT_MAX_WALL'],
+]);
+
+/** Makes an option store its value under the attribute of its older name, if it has one. */
+export function aliased(option: Option): Option {
+  const older = OLDER_FLAGS.get(option.long ?? '');
+  return older === undefined ? option : Object.assign(option, { attributeName: () => new Option(older).attributeName() });
+}
+
+export const isOlderFlag = ({ long = '' }: Option): boolean => [...OLDER_FLAGS.values()].includes(long);
+
+/** Adds a hidden option for each older name. Using both names of a flag, or of a variable, is a usage error. */
+export function addOlderFlags(command: Command): void {
+  for (const option of [...command.options]) {
+    const { long = '', envVar = '' } = option;
+    const olderName = OLDER_FLAGS.get(long);
+    if (olderName === undefined || command.options.some((other) => other.long === olderName)) continue;
+    const older = Object.assign(new Option(option.flags.replace(long, olderName)).hideHelp(), {
+      parseArg: option.parseArg,
+      envVar: OLDER_FLAGS.get(envVar),
+    });
+    command.addOption(older);
+    const rejectBoth = (event: string, standard: string): void => {
+      const given = new Set<Option>();
+      for (const each of [option, older])
+        command.on(`${event}:${each.name()}`, () => {
+          if (given.add(each).size > 1)
+            command.error(`error: ${OLDER_FLAGS.get(standard)} is the older name of ${standard}; use only ${standard}`);
+        });
+    };
+    rejectBoth('option', long);
+    rejectBoth('optionEnv', envVar);
+  }
+}
