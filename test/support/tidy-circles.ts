@@ -1,12 +1,11 @@
-// Files that import each other, over however many steps, types counted: whoever opens one of them has to read them all.
-// Tarjan's algorithm ("Depth-first search and linear graph algorithms", 1972) finds the groups; one file that imports
-// itself is no group.
+// Finds import cycles between files, including type-only imports. Each cycle is a strongly connected component of the
+// import graph (Tarjan, "Depth-first search and linear graph algorithms", 1972). A file that imports itself is ignored.
 
 import { posix } from 'node:path';
 import type { SourceFile } from './tidy-rules.ts';
 import { importsOf, maskSource } from './tidy-source.ts';
 
-/** Groups of paths, sorted; the deepest circle is one group however many ways round it there are. */
+/** Returns the sorted paths of each component that has more than one file. */
 export function circles(files: readonly SourceFile[]): string[][] {
   const importedBy = new Map(
     files.map(({ path, text }) => {

@@ -1,8 +1,7 @@
-// Reads a TypeScript file just well enough for the tidy rules: which parts are code, and what it imports. Not a parser.
-// `maskSource` blanks comments and the insides of strings, templates and regular expressions with spaces, keeping every
-// offset and line where it was, so that a rule can search for an identifier without finding prose. Expressions inside
-// `${}` stay code. The one guess is whether a slash divides or opens a regular expression, made from the token before
-// it.
+// Scans a TypeScript file for the tidy rules, without parsing it. `maskSource` replaces comments and the contents of
+// strings, templates and regular expressions with spaces and keeps all offsets, so that a rule can search for an
+// identifier without matching prose. Expressions inside `${}` remain. Whether a slash starts a regular expression is
+// guessed from the preceding token.
 
 export interface Import {
   specifier: string;
@@ -10,9 +9,7 @@ export interface Import {
   line: number;
   isTypeOnly: boolean;
   isDynamic: boolean;
-  /**
-   * What is named between the braces, aliases as `imported as local`; empty for default, namespace and dynamic imports.
-   */
+  /** The names between the braces, with aliases as `imported as local`. Empty for default, namespace and dynamic imports. */
   names: string[];
 }
 
@@ -64,7 +61,7 @@ function endOfComment(text: string, start: number): number {
   return end < start + 2 ? text.length : end;
 }
 
-/** Blanks what lies inside, and keeps the delimiters and the line structure. */
+/** Blanks the contents, and keeps the delimiters and line breaks. */
 function blank(part: string, keepFirst: number, keepLast: number): string {
   const inside = part.slice(keepFirst, part.length - keepLast).replace(/[^\n]/g, ' ');
   return part.slice(0, keepFirst) + inside + part.slice(part.length - keepLast);
@@ -73,7 +70,7 @@ function blank(part: string, keepFirst: number, keepLast: number): string {
 /** The same text with everything that is not code blanked; same length, same line breaks. */
 export function maskSource(text: string): string {
   let masked = '';
-  /** For each open template expression, how many braces are open inside it. */
+  /** The number of open braces inside each open template expression. */
   const templates: number[] = [];
   const templateText = (start: number): void => {
     const end = endOfTemplateText(text, start);
