@@ -19,7 +19,7 @@ import {
 } from 'yaml';
 import { withLineFeeds } from '../node/base/decode-text.ts';
 import type { Problem, Result } from '../node/base/errors.ts';
-import { exactNumber } from '../node/plan/template.ts';
+import { exactNumber } from '../node/base/exact-number.ts';
 import { THOUSANDS } from './coerce.ts';
 
 export const SCENARIO_BYTES_MAX = 1024 * 1024;

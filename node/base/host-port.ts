@@ -2,8 +2,6 @@
 // anywhere else (P7). Addresses are compared as text after normalization (lower case, default port of the scheme), so a
 // target must be written as it will be dialed.
 
-import type { ValidScenario } from '../plan/scenario-types.ts';
-
 const defaultPorts: Readonly<Record<string, number>> = {
   http: 80,
   https: 443,
@@ -45,21 +43,6 @@ export const hostOf = (hostPort: string): string => hostPort.slice(0, hostPort.l
  */
 export function targetPatternOf(text: string): string | null {
   return /^(\[[0-9a-f:.]+\]|[a-z0-9._-]+):\*$/i.test(text) ? text.toLowerCase() : hostPortOf(text);
-}
-
-/**
- * Returns the sorted host:port and host:* patterns that a scenario may send load to, for the manifest. Addresses that
- * appear only in a meeting's provisioning response must be listed under `targets:`.
- */
-export function targetsOf(scenario: ValidScenario): string[] {
-  const texts = [...Object.values(scenario.targets), ...scenario.groups.flatMap((group) => group.targets)];
-  for (const call of [scenario.meetings?.provision, scenario.meetings?.teardown]) if (call != null) texts.push(call.url, call.proxy ?? '');
-  const found = new Set<string>();
-  for (const text of texts) {
-    const pattern = targetPatternOf(text);
-    if (pattern !== null) found.add(pattern);
-  }
-  return [...found].sort();
 }
 
 export interface ListenAddress {

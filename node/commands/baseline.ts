@@ -7,7 +7,7 @@ import { clean } from '../base/clean-text.ts';
 import { fail, ok, type Result } from '../base/errors.ts';
 import { flawOf } from '../report/compare-judge.ts';
 import type { ComparedRun } from '../report/compare-runs.ts';
-import { runWithoutSecrets } from '../report/secrets.ts';
+import { runWithoutSecrets } from '../report/compare-secrets.ts';
 import { seriesLabel } from '../report/series.ts';
 import { formatBytes, formatDuration } from '../report/units.ts';
 import { s3Options } from './parts/artifact-store.ts';

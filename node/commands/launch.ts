@@ -23,6 +23,7 @@ import { builtProgram } from './bundle.ts';
 import { artifactWords, asUsedHere, openWorkingStore } from './parts/artifact-store.ts';
 import { type OpenClouds, openClouds } from './parts/clouds.ts';
 import { composeSeed, type Seed, type SeedInit, saveTicket } from './parts/compose-seed.ts';
+import { consoleWords } from './parts/console-flags.ts';
 import { missingRoles } from './parts/evidence-role.ts';
 import type { Extras } from './parts/extras.ts';
 import { finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
@@ -39,7 +40,7 @@ import { BUNDLE_PORT, MESH_PORT, serveProgram } from './parts/launch-ports.ts';
 import type { Flags, Launch, Steered, WrittenFlags } from './parts/launch-types.ts';
 import { machineOptions, machinesFor } from './parts/machine-mix.ts';
 import { createMachinesEnd, terminateAndRethrow } from './parts/machines-end.ts';
-import { consoleWords } from './parts/node-console.ts';
+import { openNodeConsole } from './parts/node-console.ts';
 import { joinWithinOption, maxCostOption, runFolderOption } from './parts/node-options.ts';
 import { makeRunId, makeSwarm } from './parts/operator.ts';
 import { headersSet, openOutputs, outputWords, sendsFromNodes } from './parts/outputs.ts';
@@ -128,6 +129,7 @@ export async function launch(
     clouds: clouds.value,
     gate: gate.value,
     steered,
+    openConsole: openNodeConsole,
     artifacts: artifacts.value,
     outputs: outputs.value,
   };

@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import { openFilesMax } from '../adapters/open-files.ts';
 import { columns, err, out, tell } from '../adapters/terminal.ts';
 import type { Problem } from '../base/errors.ts';
-import { targetsOf } from '../base/host-port.ts';
+import { targetsOf } from '../plan/allowed-targets.ts';
 import { makePlan } from '../plan/plan.ts';
 import { openExtras, withOption } from './parts/extras.ts';
 import { planFaults, readHosts, scoutOption } from './parts/fault-plan.ts';

@@ -9,8 +9,9 @@ import { monotonicNowMs, wallNowMs } from '../adapters/clock.ts';
 import { isRefused } from '../adapters/first-knock.ts';
 import { err, errLines } from '../adapters/terminal.ts';
 import { EXIT, type ExitName, fail, type Problem } from '../base/errors.ts';
-import { hostOf, targetsOf } from '../base/host-port.ts';
+import { hostOf } from '../base/host-port.ts';
 import { DEFAULT_TIMING } from '../core/config.ts';
+import { targetsOf } from '../plan/allowed-targets.ts';
 import { cutForNodes } from '../plan/cut-for-nodes.ts';
 import { UPLOAD_MS_MAX } from '../runtime/node-artifacts.ts';
 import type { NodeProcess } from '../runtime/node-contract.ts';
@@ -20,12 +21,13 @@ import { artifactWords, openWorkingStore } from './parts/artifact-store.ts';
 import { type ChildNodes, startChildNodes } from './parts/child-nodes.ts';
 import { composeSeedIn, saveTicket } from './parts/compose-seed.ts';
 import { type ConductInit, conductRun, type MadeNodes, STILL_UPLOADING } from './parts/conduct-run.ts';
+import { consoleWords } from './parts/console-flags.ts';
 import type { Extras } from './parts/extras.ts';
 import type { KnownHost } from './parts/fault-plan.ts';
 import { finish, finishWithProblems, runCommand } from './parts/finish.ts';
 import { type GateFlags, gateOptions } from './parts/gate-flags.ts';
 import { castOf, scoutWords, untilJoined } from './parts/local-scouts.ts';
-import { consoleWords } from './parts/node-console.ts';
+import { openNodeConsole } from './parts/node-console.ts';
 import { machineCores, nodesFor, nodesOption, runFolderOption, workersFor, workersOption } from './parts/node-options.ts';
 import { type OnceFlags, onceFlagProblems, onceOptions } from './parts/once/flags.ts';
 import { localOutputWords, openOutputs, sharedPortProblem } from './parts/outputs.ts';
@@ -78,7 +80,7 @@ async function runScenario(file: string, written: WrittenFlags, extras: Extras, 
   if (!prepared.ok) return finishWithProblems(prepared.problems);
   const gate = await runGateOf(file, written);
   if (!gate.ok) return finishWithProblems(gate.problems);
-  const conduct: LocalRun['conduct'] = async (init) => gate.value(await conductRun(init), init.folder);
+  const conduct: LocalRun['conduct'] = async (init) => gate.value(await conductRun(init, openNodeConsole), init.folder);
   return runPrepared({ file, words, extras, prepared: prepared.value, conduct }, written);
 }
 

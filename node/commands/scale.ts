@@ -4,11 +4,10 @@
 
 import { Command, InvalidArgumentError } from 'commander';
 import { err } from '../adapters/terminal.ts';
-import { fail, ok, type Problem } from '../base/errors.ts';
-import { suggestion } from '../base/suggest.ts';
+import { fail, ok } from '../base/errors.ts';
 import type { StatusView } from '../runtime/node-status.ts';
 import { finishWithProblems, runCommand } from './parts/finish.ts';
-import { cutOff, giveOrder, keyOption, runIdOf } from './parts/give-order.ts';
+import { cutOff, giveOrder, keyOption, runIdOf, unknownGroup } from './parts/give-order.ts';
 import { PathArgument } from './parts/path-argument.ts';
 
 type Amount = { readonly factor: number } | { readonly percent: number };
@@ -35,13 +34,6 @@ function secondsArgument(text: string): number {
   const seconds = Number(text);
   if (!(seconds >= 1 && seconds <= 3600)) throw new InvalidArgumentError('Expected a number of seconds from 1 to 3600.');
   return seconds;
-}
-
-/** Returns QUILT_NO_GROUP if the run has no such group. */
-export function unknownGroup({ board }: StatusView, group: string): Problem | null {
-  const groups = board.groups.map((each) => each.group);
-  if (group === '*' || groups.includes(group)) return null;
-  return { code: 'QUILT_NO_GROUP', message: `the run has no group '${group}'`, hint: suggestion(group, [...groups, '*']) };
 }
 
 /** Returns the group's current factor, from the last command for it or for all groups. */

@@ -13,10 +13,11 @@ import { RUN_FILES } from '../runtime/run-folder.ts';
 import { openWorkingStore } from './parts/artifact-store.ts';
 import { composeSeed } from './parts/compose-seed.ts';
 import { conductRun } from './parts/conduct-run.ts';
+import { consoleWords } from './parts/console-flags.ts';
 import type { Extras } from './parts/extras.ts';
 import { finish, finishWithProblems, runCommand, wholeNumber } from './parts/finish.ts';
 import { type GateFlags, gateOptions } from './parts/gate-flags.ts';
-import { consoleWords } from './parts/node-console.ts';
+import { openNodeConsole } from './parts/node-console.ts';
 import { durationArgument, joinWithinOption, labelOption, maxCostOption } from './parts/node-options.ts';
 import { makeSwarm } from './parts/operator.ts';
 import { openOutputs } from './parts/outputs.ts';
@@ -96,7 +97,7 @@ async function serve(flags: Flags, extras: Extras): Promise<void> {
   if (outputs.value?.scrape != null) err(`metrics at ${outputs.value.scrape.url}`);
   const atLeast = minNodes.value < flags.expectNodes ? ` (at least ${minNodes.value})` : '';
   err(`swarm ${swarm.swarmId}: waiting for ${flags.expectNodes} nodes${atLeast}; operator key in ${join(folder, RUN_FILES.operatorKey)}`);
-  const exit = await conductRun({ seed: seed.value, prepared: planned, folder, flags, made: null });
+  const exit = await conductRun({ seed: seed.value, prepared: planned, folder, flags, made: null }, openNodeConsole);
   finish(await gate.value(exit, runFolder));
 }
 

@@ -6,7 +6,7 @@
 
 import { unreachable } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
-import type { Plan, ShardId } from '../plan/plan-types.ts';
+import type { NodeLossPolicy, Plan, ShardId } from '../plan/plan-types.ts';
 import { type Assignment, assign, place } from './assign.ts';
 import { claimKey, type DecisionEntry, type Facts, refKey, refOf } from './facts.ts';
 import type { Coordinator } from './leadership.ts';
@@ -19,7 +19,6 @@ import {
   GAVE_BACK,
   type Manifest,
   type NodeId,
-  type NodeLossPolicy,
   type Phase,
   type RosterMember,
 } from './messages.ts';

@@ -2,6 +2,7 @@
 // by joint consensus (Ongaro 2014, section 4.3): it first decides a joint committee of old and new voters and, once
 // both majorities have durably accepted that, the new voters alone. Every node stays connected to every voter.
 
+import { isRelayedAddress } from '../base/multiaddr.ts';
 import { append } from './append.ts';
 import { BOUNDS } from './config.ts';
 import type { Effects } from './events.ts';
@@ -52,7 +53,7 @@ function candidatesOf(state: NodeState, leader: LeaderState): Candidate[] {
     const isMember = isVoter || state.chain.roster.has(node) || (isDedicated && state.chain.phase === 'forming');
     if (!body.voter || !isMember || !isAvailable(state, leader, node)) continue;
     const { vendor = '', region = '' } = body.capabilities.labels;
-    const isRelayed = body.addresses.every((address) => address.includes('/p2p-circuit'));
+    const isRelayed = body.addresses.every((address) => isRelayedAddress(address));
     const isOriginal = state.chain.phase === 'forming' || state.chain.originals.has(node);
     candidates.push({ node, isVoter, isOriginal, isDedicated, isRelayed, vendor, region });
   }

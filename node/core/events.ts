@@ -4,20 +4,8 @@
 
 import type { ExitName } from '../base/errors.ts';
 import type { NumberSet } from '../base/number-set.ts';
-import type { Plan, ScaleOrder } from '../plan/plan-types.ts';
-import type {
-  Claim,
-  EndReason,
-  Entry,
-  Gossip,
-  Manifest,
-  MeetingFacts,
-  Message,
-  NodeId,
-  Phase,
-  SignedOrder,
-  WindowFrame,
-} from './messages.ts';
+import type { MeetingFacts, Plan, ScaleOrder } from '../plan/plan-types.ts';
+import type { Claim, EndReason, Entry, Gossip, Manifest, Message, NodeId, Phase, SignedOrder, WindowFrame } from './messages.ts';
 
 /** Summary of the windows in this node's replica (delivery/replica.ts). The windows themselves never pass through the core. */
 export interface HeldWindows {

@@ -2,7 +2,8 @@
 // log and the chain, so it is recomputed when either changes. If a meeting has several entries because its provisioning
 // moved to another node, every node uses the latest by (lamport, author).
 
-import type { MeetingFacts, NodeId } from './messages.ts';
+import type { MeetingFacts } from '../plan/plan-types.ts';
+import type { NodeId } from './messages.ts';
 import type { Meetings, MeetingsCache, NodeState } from './state.ts';
 
 function gather(state: NodeState): MeetingsCache {

@@ -4,7 +4,7 @@
 // WIRE_VERSION.
 
 import type { ExitName } from '../base/errors.ts';
-import type { ScaleOrder, ShardId } from '../plan/plan-types.ts';
+import type { MeetingFacts, NodeLossPolicy, ScaleOrder, ShardId } from '../plan/plan-types.ts';
 
 export const WIRE_VERSION = 2;
 
@@ -79,11 +79,6 @@ export interface Manifest {
   readonly submittedWallMs: number;
 }
 
-export type NodeLossPolicy =
-  | { readonly kind: 'reassign' }
-  | { readonly kind: 'tolerate'; readonly percent: number }
-  | { readonly kind: 'fail' };
-
 /**
  * A command that only the operator may issue, signed with the operator's key over its DAG-CBOR encoding. The wire field
  * `order` holds the command's type.
@@ -132,12 +127,6 @@ export type EndReason =
 export interface Claim {
   readonly shard: ShardId;
   readonly epoch: number;
-}
-
-export interface MeetingFacts {
-  readonly meeting: number;
-  /** Values captured from the provisioning response, by the names given in the scenario. */
-  readonly values: Readonly<Record<string, string>>;
 }
 
 /**

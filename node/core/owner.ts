@@ -3,7 +3,7 @@
 // coordinator, but load STARTS only after that coordinator confirms that all leases of earlier terms have expired (P3).
 // Leases are in status-report.ts, and ending is in drain.ts.
 
-import type { Plan } from '../plan/plan-types.ts';
+import type { MeetingFacts, Plan } from '../plan/plan-types.ts';
 import { append } from './append.ts';
 import { BOUNDS } from './config.ts';
 import { drain, leave, undoDrain } from './drain.ts';
@@ -11,7 +11,7 @@ import type { Effects, NodeEvent } from './events.ts';
 import { claimKey, refKey } from './facts.ts';
 import { hearsCoordinator } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
-import type { Claim, DecisionRef, MeetingFacts } from './messages.ts';
+import type { Claim, DecisionRef } from './messages.ts';
 import { decisiveTip, isWanted, meetingsOf, stopShards } from './owned.ts';
 import { type NodeState, type OwnedShard, ordersOf } from './state.ts';
 

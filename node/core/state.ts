@@ -4,7 +4,7 @@
 import type { ExitName } from '../base/errors.ts';
 import type { NumberSet } from '../base/number-set.ts';
 import type { Rng } from '../base/rng.ts';
-import type { Plan, ScaleOrder, ShardId } from '../plan/plan-types.ts';
+import type { MeetingFacts, Plan, ScaleOrder, ShardId } from '../plan/plan-types.ts';
 import type { Assignment } from './assign.ts';
 import type { AssignmentFold, assignmentOf, ChainView } from './chain.ts';
 import type { NodeConfig } from './config.ts';
@@ -12,7 +12,7 @@ import type { Departure } from './events.ts';
 import type { Facts } from './facts.ts';
 import type { Coordinator } from './leadership.ts';
 import type { LogState } from './log.ts';
-import type { Claim, Committee, DecisionRef, Manifest, MeetingFacts, NodeId } from './messages.ts';
+import type { Claim, Committee, DecisionRef, Manifest, NodeId } from './messages.ts';
 
 /** meetings.ts: the provisioned and torn-down meetings. */
 export interface Meetings {

@@ -1,10 +1,10 @@
 // Read-only queries on a node's view of the swarm, for the runtime, the Scoreboard and the simulator's checkers. The
 // two digests are used to check P2: nodes with equal sets of entries must have equal views.
 
-import type { ShardId } from '../plan/plan-types.ts';
+import type { MeetingFacts, ShardId } from '../plan/plan-types.ts';
 import { isActingLeader } from './leader.ts';
 import { meetingsIn } from './meetings.ts';
-import type { Capabilities, Manifest, MeetingFacts, NodeId, NodeRole, Phase } from './messages.ts';
+import type { Capabilities, Manifest, NodeId, NodeRole, Phase } from './messages.ts';
 import { hasQuorum } from './quorum.ts';
 import type { NodeState } from './state.ts';
 

@@ -2,6 +2,7 @@
 // Selection depends on the run's seed and the host names, never on node IDs, which change with each run. A larger pick
 // always contains the smaller one.
 
+import { isRelayedAddress } from '../base/multiaddr.ts';
 import { hashString } from '../base/rng.ts';
 import { hasLeft } from '../core/leader.ts';
 import type { NodeId, RosterMember } from '../core/messages.ts';
@@ -109,7 +110,7 @@ const LISTENER = /^\/(?:ip[46]|dns[46]?)\/([^/]+)\/tcp\/(\d+)/;
 
 function listenersOf(state: NodeState, node: NodeId): Surroundings['lifelines'] {
   return (state.facts.hellos.get(node)?.body.addresses ?? []).flatMap((text) => {
-    const [, address, port] = text.includes('/p2p-circuit') ? [] : (LISTENER.exec(text) ?? []);
+    const [, address, port] = isRelayedAddress(text) ? [] : (LISTENER.exec(text) ?? []);
     return address === undefined ? [] : [{ address, port: Number(port) }];
   });
 }

@@ -5,9 +5,9 @@
 import type { ReportError } from '../base/error-fields.ts';
 import { exponentialBackoffMs } from '../base/retry.ts';
 import type { Rng } from '../base/rng.ts';
+import { secretsAmong } from '../base/secrets.ts';
 import { isStatusIn } from '../plan/option-shapes.ts';
 import type { Values } from '../plan/template.ts';
-import { secretsAmong } from '../report/secrets.ts';
 import type { Call } from './call.ts';
 import { type Answer, lazyJson } from './checks.ts';
 import { HttpClient } from './client.ts';

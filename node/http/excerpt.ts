@@ -3,7 +3,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http';
 import { clean } from '../base/clean-text.ts';
-import { maskCredentials, secretFieldValues, secretsAmong } from '../report/secrets.ts';
+import { maskCredentials, secretFieldValues, secretsAmong } from '../base/secrets.ts';
 import { bodyStart } from './body.ts';
 import { type CookieJar, withCookies } from './cookies.ts';
 import type { HttpAnswer, HttpRequest } from './types.ts';

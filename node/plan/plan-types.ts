@@ -79,3 +79,14 @@ export interface ScaleOrder {
   readonly factor: number;
   readonly atMs: number;
 }
+
+export type NodeLossPolicy =
+  | { readonly kind: 'reassign' }
+  | { readonly kind: 'tolerate'; readonly percent: number }
+  | { readonly kind: 'fail' };
+
+export interface MeetingFacts {
+  readonly meeting: number;
+  /** Values captured from the provisioning response, by the names given in the scenario. */
+  readonly values: Readonly<Record<string, string>>;
+}

@@ -4,12 +4,12 @@
 // templates for substitute.ts. Field names are part of the plan hash and must not change.
 
 import type { Problem } from '../base/errors.ts';
-import type { NodeLossPolicy } from '../core/messages.ts';
 import type { Threshold } from '../report/threshold-syntax.ts';
 import type { CallOptions, LinkOptions } from './call-shape.ts';
 import type { Timetable } from './fault-types.ts';
 import type { MixPart } from './impairment.ts';
 import type { Spread } from './option-shapes.ts';
+import type { NodeLossPolicy } from './plan-types.ts';
 
 /** One segment of a piecewise linear curve, over [fromMs, toMs). Segments are contiguous in time, but the level may jump between them. */
 export interface Segment {

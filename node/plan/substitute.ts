@@ -4,9 +4,8 @@
 // before the run, and the environment is not accessible.
 
 import { nearest } from '../base/suggest.ts';
-import type { MeetingFacts } from '../core/messages.ts';
 import { filters } from './filters.ts';
-import type { EndpointLife } from './plan-types.ts';
+import type { EndpointLife, MeetingFacts } from './plan-types.ts';
 import type { ValidGroup, ValidScenario } from './scenario-types.ts';
 import { compileTemplate, type Escape, NAME, REFERENCE } from './template.ts';
 

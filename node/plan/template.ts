@@ -3,6 +3,7 @@
 // An unknown name makes rendering return undefined, which the caller counts, because a request to /meetings//join would
 // measure the wrong thing. `$${` produces a literal `${`, and `${name | url}` URL-encodes the value.
 
+import { EXACT } from '../base/exact-number.ts';
 import { type Filter, filters } from './filters.ts';
 
 export type Values = Readonly<Record<string, string>>;
@@ -101,9 +102,6 @@ export function missingNames(template: Pick<Template, 'names'>, values: Values, 
   return template.names.filter((name) => values[name] === undefined && local[name] === undefined);
 }
 
-/** Marks a string in a JSON value as the digits of a number that JavaScript would round. */
-const EXACT = '\ue000';
-export const exactNumber = (digits: string): string => EXACT + digits;
 const EXACT_NUMBER = new RegExp(`"${EXACT}(-?)\\+?0*(\\d+)"`, 'g');
 
 /**

@@ -2,11 +2,17 @@
 // always among its workers' worst ten, so no process keeps more. Pairs are transported as series in a window, and are
 // removed before the aggregate or the outputs would store one series for each.
 
-import type { Infer } from './schemas/builders.ts';
-import type { webrtcPairSchema } from './schemas/summary-sections.ts';
 import type { Series } from './stats-types.ts';
 
-export type PairSummary = Infer<typeof webrtcPairSchema>;
+export interface PairSummary {
+  /** Group of the subscriber. */
+  readonly group: string;
+  readonly publisher: string;
+  readonly subscriber: string;
+  readonly media: 'audio' | 'video';
+  /** MOS or video score of the worst interval. */
+  readonly score: number;
+}
 
 const PAIRS_MAX = 10;
 const PAIR_METRIC = 'webrtc_worst_pair';

@@ -2,9 +2,9 @@
 // the plan. Times named swarmMs are on the coordinator's clock, and the summary converts them to milliseconds since T0.
 
 import type { MissingWindows } from '../core/events.ts';
-import type { EndReason, NodeId, NodeLossPolicy } from '../core/messages.ts';
+import type { EndReason, NodeId } from '../core/messages.ts';
 import type { Play } from '../goblin/types.ts';
-import type { ScaleOrder } from '../plan/plan-types.ts';
+import type { NodeLossPolicy, ScaleOrder } from '../plan/plan-types.ts';
 import type { Aggregate } from './aggregate.ts';
 import type { Note } from './notes.ts';
 import type { Tags, TypeMetrics } from './stats-types.ts';

@@ -7,7 +7,8 @@
 // never offsets another's shortfall.
 
 import { EXIT, type ExitName } from '../base/errors.ts';
-import type { EndReason, NodeLossPolicy } from '../core/messages.ts';
+import type { EndReason } from '../core/messages.ts';
+import type { NodeLossPolicy } from '../plan/plan-types.ts';
 import type { FaultCode, FaultReasons } from './impact/reasons.ts';
 import type { MissingLoad } from './missing-load.ts';
 import type { Outage } from './outages.ts';

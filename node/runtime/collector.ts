@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { assert } from '../base/assert.ts';
 import type { ExitName } from '../base/errors.ts';
 import { highestNumber } from '../base/number-set.ts';
+import { secretsAmong } from '../base/secrets.ts';
 import type { MissingWindows } from '../core/events.ts';
 import type { EndReason, NodeId } from '../core/messages.ts';
 import type { NodeState } from '../core/state.ts';
@@ -25,7 +26,6 @@ import {
   placeMetrics,
 } from '../report/places.ts';
 import type { RunFold } from '../report/run-fold.ts';
-import { secretsAmong } from '../report/secrets.ts';
 import { mustEndFor, type Spending, spendingOf, WIND_DOWN_MS } from '../report/spending.ts';
 import { summarize } from '../report/summary.ts';
 import { type SavedFacts, type SummaryFacts, savedFacts } from '../report/summary-facts.ts';

@@ -1,6 +1,7 @@
 // Collects the run metadata that the summary and the live dashboard need in addition to statistics, from the node's
 // log, the plan and the scenario. Evaluation and rendering are in report/.
 
+import { secretsAmong } from '../base/secrets.ts';
 import { canRun } from '../core/assign.ts';
 import type { MissingWindows } from '../core/events.ts';
 import { hasLeft } from '../core/leader.ts';
@@ -20,7 +21,6 @@ import type { BoardFacts } from '../report/board-view.ts';
 import { METRIC } from '../report/builtin-metrics.ts';
 import { valueAtPercentile } from '../report/histogram.ts';
 import { lossesOf } from '../report/impact/reasons.ts';
-import { secretsAmong } from '../report/secrets.ts';
 import { WIND_DOWN_MS } from '../report/spending.ts';
 import type { GroupFacts, NodeFacts, SummaryFacts } from '../report/summary-facts.ts';
 import type { FileSummary, ThresholdResult } from '../report/summary-types.ts';

@@ -3,7 +3,8 @@
 // exponential backoff, so that a scenario that kills its workers immediately does not become a fork bomb.
 
 import { retryWaits } from '../base/retry.ts';
-import type { Claim, MeetingFacts } from '../core/messages.ts';
+import type { Claim } from '../core/messages.ts';
+import type { MeetingFacts } from '../plan/plan-types.ts';
 import type { GroupLoad } from '../report/stats-types.ts';
 import type { ClaimId, FromWorker, ToWorker } from '../worker/protocol.ts';
 import type { RuntimeClock, SpawnWorker, WorkerLink } from './components.ts';

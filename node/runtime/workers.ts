@@ -7,9 +7,9 @@
 // owner must generate no load after its deadline (P3).
 
 import type { Start, Stop } from '../core/events.ts';
-import type { Claim, MeetingFacts } from '../core/messages.ts';
+import type { Claim } from '../core/messages.ts';
 import { WORKERS_MAX, workersToHold } from '../plan/held-connections.ts';
-import type { ScaleOrder, Shard, ShardId } from '../plan/plan-types.ts';
+import type { MeetingFacts, ScaleOrder, Shard, ShardId } from '../plan/plan-types.ts';
 import type { GroupLoad } from '../report/stats-types.ts';
 import type { ClaimId, FromWorker, TimedTrouble, ToWorker } from '../worker/protocol.ts';
 import type { RuntimeClock, SpawnWorker } from './components.ts';

@@ -4,13 +4,13 @@
 
 import type { Clock, TimerEntry } from '../base/clock.ts';
 import { type JsonPath, jsonText, lookUp } from '../base/json-path.ts';
+import { secretsAmong } from '../base/secrets.ts';
 import type { Trace } from '../base/trace.ts';
 import type { EndpointContext } from '../endpoints/endpoint.ts';
 import { EXCERPT_SOURCE_BYTES, excerpt } from '../http/excerpt.ts';
 import { drawThinkMs } from '../plan/option-shapes.ts';
 import type { Values } from '../plan/template.ts';
 import { UNANSWERED } from '../report/builtin-metrics.ts';
-import { secretsAmong } from '../report/secrets.ts';
 import type { Audience } from './audience.ts';
 import type { CompiledWebsocket, Message } from './compile.ts';
 import type { Connection } from './connection.ts';

@@ -3,8 +3,8 @@
 
 import type { Clock } from '../base/clock.ts';
 import type { Trace } from '../base/trace.ts';
-import type { MeetingFacts } from '../core/messages.ts';
 import type { FileReader } from '../http/bodies.ts';
+import type { MeetingFacts } from '../plan/plan-types.ts';
 import type { MeetingCall, ValidScenario } from '../plan/scenario-types.ts';
 import { meetingValues } from '../plan/substitute.ts';
 import type { ClaimId, FromWorker } from './protocol.ts';

@@ -2,8 +2,7 @@
 // claims and leases, and the worker owns endpoints. A worker exits immediately when its channel closes, because its
 // node is dead. It stops its load when its grant expires, even if its node is paused or hung.
 
-import type { MeetingFacts } from '../core/messages.ts';
-import type { ScaleOrder, Shard } from '../plan/plan-types.ts';
+import type { MeetingFacts, ScaleOrder, Shard } from '../plan/plan-types.ts';
 import type { Trouble } from '../plan/trouble.ts';
 import type { ErrorCount, GroupLoad, Series } from '../report/stats-types.ts';
 

@@ -6,7 +6,6 @@ import type { Clock } from '../base/clock.ts';
 import { exponentialBackoffMs } from '../base/retry.ts';
 import { createRng } from '../base/rng.ts';
 import type { Trace } from '../base/trace.ts';
-import type { MeetingFacts } from '../core/messages.ts';
 import type { FileReader } from '../http/bodies.ts';
 import { type Call, compileCall } from '../http/call.ts';
 import { Caller } from '../http/caller.ts';
@@ -14,6 +13,7 @@ import { ResponseDescriptions } from '../http/complaint.ts';
 import { createCookieJar } from '../http/cookies.ts';
 import { loadLink } from '../http/link.ts';
 import { createTransport, type Transport } from '../http/transport.ts';
+import type { MeetingFacts } from '../plan/plan-types.ts';
 import type { MeetingCall } from '../plan/scenario-types.ts';
 import type { Values } from '../plan/template.ts';
 

@@ -2,8 +2,8 @@
 // --config test/vitest.config.ts test/golden/plan-view.test.ts -u
 
 import { expect, it } from 'vitest';
-import { targetsOf } from '../../node/base/host-port.ts';
 import { type NodeShare, renderPlan } from '../../node/commands/parts/plan-view.ts';
+import { targetsOf } from '../../node/plan/allowed-targets.ts';
 import { makePlan } from '../../node/plan/plan.ts';
 import { parsed } from '../support/scenarios.ts';
 

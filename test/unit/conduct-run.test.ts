@@ -4,6 +4,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Seed } from '../../node/commands/parts/compose-seed.ts';
 import { conductRun, type MadeNodes } from '../../node/commands/parts/conduct-run.ts';
+import { openNodeConsole } from '../../node/commands/parts/node-console.ts';
 import { makeSwarm } from '../../node/commands/parts/operator.ts';
 import type { PreparedRun } from '../../node/commands/parts/prepare-run.ts';
 import type { RunFlags } from '../../node/commands/parts/run-flags.ts';
@@ -55,7 +56,10 @@ function bench(made: Partial<MadeNodes>) {
     end: () => ended.promise,
     ...made,
   };
-  const run = conductRun({ seed, prepared, folder: '/nonexistent', flags: { quiet: true } as unknown as RunFlags, made: all });
+  const run = conductRun(
+    { seed, prepared, folder: '/nonexistent', flags: { quiet: true } as unknown as RunFlags, made: all },
+    openNodeConsole,
+  );
   return { run, exited, ended, interrupts };
 }
 

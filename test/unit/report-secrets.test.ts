@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
+import { secretsAmong } from '../../node/base/secrets.ts';
 import { judgeRuns } from '../../node/commands/parts/gate.ts';
 import { createAggregate } from '../../node/report/aggregate.ts';
 import { parseBudget } from '../../node/report/compare-budget.ts';
 import type { ComparedRun } from '../../node/report/compare-runs.ts';
-import { runWithoutSecrets, secretsAmong } from '../../node/report/secrets.ts';
+import { runWithoutSecrets } from '../../node/report/compare-secrets.ts';
 import { summarize } from '../../node/report/summary.ts';
 import type { Summary } from '../../node/report/summary-types.ts';
 import { sampleFacts } from '../support/sample-run.ts';

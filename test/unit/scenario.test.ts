@@ -2,7 +2,7 @@
 // that the user sees.
 
 import { describe, expect, it } from 'vitest';
-import { targetsOf } from '../../node/base/host-port.ts';
+import { targetsOf } from '../../node/plan/allowed-targets.ts';
 import { filesOf, parsed, problemLines } from '../support/scenarios.ts';
 
 const base = `name: base

@@ -3,8 +3,8 @@
 // small fraction of seeds.
 
 import { DEFAULT_TIMING } from '../../node/core/config.ts';
-import type { Manifest, NodeLossPolicy } from '../../node/core/messages.ts';
-import type { Plan } from '../../node/plan/plan-types.ts';
+import type { Manifest } from '../../node/core/messages.ts';
+import type { NodeLossPolicy, Plan } from '../../node/plan/plan-types.ts';
 import { type Chance, createChance, PURPOSE } from './chance.ts';
 import { DRIFT_MAX } from './clock.ts';
 import { ALL, drawFaults, HARMLESS } from './draw-faults.ts';

@@ -5,7 +5,7 @@
 import type { ExitName } from '../../node/base/errors.ts';
 import type { Effects, NodeEvent, Start } from '../../node/core/events.ts';
 import { EXIT_OF_REASON } from '../../node/core/lifecycle.ts';
-import type { MeetingFacts } from '../../node/core/messages.ts';
+import type { MeetingFacts } from '../../node/plan/plan-types.ts';
 import { countName } from './counts.ts';
 import { updateDeliveryView } from './delivery.ts';
 import { connect, dropLinks, isBlocked, publishGossip, sendMessage, topologyChanged } from './network.ts';

@@ -4,10 +4,9 @@
 
 import type { IdentifyResult } from '@libp2p/interface';
 import { CODE_P2P } from '@multiformats/multiaddr';
+import { isRelayedAddress } from '../../base/multiaddr.ts';
 import type { NodeId } from '../../core/messages.ts';
 import type { Host } from './host.ts';
-
-const isRelayedAddress = (address: string): boolean => address.includes('/p2p-circuit');
 
 export interface Relays {
   add(relay: NodeId): void;

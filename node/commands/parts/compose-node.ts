@@ -13,6 +13,7 @@ import type { Mesh } from '../../adapters/mesh/types.ts';
 import { readSentBytes } from '../../adapters/network-bytes.ts';
 import { openFilesMax } from '../../adapters/open-files.ts';
 import { fail, ok, type Result } from '../../base/errors.ts';
+import { isRelayedAddress } from '../../base/multiaddr.ts';
 import { COORDINATOR_TIMEOUT_MS, type NodeConfig, timingFor } from '../../core/config.ts';
 import type { Capabilities, NodeRole } from '../../core/messages.ts';
 import type { MachinePrice } from '../../report/spending.ts';
@@ -253,7 +254,7 @@ const RELAY_LOOKS_MAX = 150;
 async function relayedAddresses(mesh: Mesh): Promise<readonly string[]> {
   const clock = createRuntimeClock(monotonicNowMs, wallNowMs);
   for (let looks = 0; looks < RELAY_LOOKS_MAX; looks++) {
-    const relayed = mesh.addresses().filter((address) => address.includes('/p2p-circuit'));
+    const relayed = mesh.addresses().filter((address) => isRelayedAddress(address));
     if (relayed.length > 0) return relayed;
     await wait(clock, RELAY_LOOK_MS);
   }

@@ -16,8 +16,8 @@ import type { StatusView } from '../../runtime/node-status.ts';
 import { RUN_FILES, writeSummaryTo } from '../../runtime/run-folder.ts';
 import { createRuntimeClock } from '../../runtime/runtime-clock.ts';
 import type { Seed } from './compose-seed.ts';
+import type { OpenConsole } from './console-flags.ts';
 import { startLiveBoard, wantsColor } from './live-board.ts';
-import { openNodeConsole } from './node-console.ts';
 import { makeManifest, makeRunId, sign } from './operator.ts';
 import { summaryOutputs } from './outputs.ts';
 import type { PreparedRun } from './prepare-run.ts';
@@ -70,7 +70,10 @@ export interface ConductInit {
 }
 
 /** Resolves when the run has ended and the summary is printed. */
-export async function conductRun({ seed, prepared, folder, flags, runId = makeRunId(), made }: ConductInit): Promise<ExitName> {
+export async function conductRun(
+  { seed, prepared, folder, flags, runId = makeRunId(), made }: ConductInit,
+  openConsole: OpenConsole,
+): Promise<ExitName> {
   const { node, swarm } = seed;
   const give = (order: Order): void => node.order(sign(swarm.swarmId, swarm.operator, order));
   if (prepared !== null) {
@@ -114,7 +117,7 @@ export async function conductRun({ seed, prepared, folder, flags, runId = makeRu
     made === null || stopping === null
       ? null
       : listenToRunKeys({ runId, give, status: () => node.status(), interrupt: stopping.again, say });
-  const closeConsole = await openNodeConsole(flags, { folder, canSteer: true, say });
+  const closeConsole = await openConsole(flags, { folder, canSteer: true, say });
 
   const left = await seed.exited;
   stopping?.left();

@@ -4,7 +4,6 @@
 import { readFileSync } from 'node:fs';
 import { fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { ListenAddress } from '../../base/host-port.ts';
-import type { ConsoleOptions } from './console-server.ts';
 
 const LOOPBACK = /^(127\.\d+\.\d+\.\d+|::1|localhost)$/;
 
@@ -16,7 +15,10 @@ export interface ListenFlags {
 }
 
 /** `prefix` is the prefix of the flags that the hints name. Fails with QUILT_CONSOLE_TLS. */
-export function tlsOf({ listen, tlsCert, tlsKey, insecure }: ListenFlags, prefix = '--'): Result<ConsoleOptions['tls']> {
+export function tlsOf(
+  { listen, tlsCert, tlsKey, insecure }: ListenFlags,
+  prefix = '--',
+): Result<{ readonly cert: string; readonly key: string } | null> {
   const refuse = (message: string, hint?: string): Result<never> => {
     const problem: Problem = { code: 'QUILT_CONSOLE_TLS', message };
     return fail(hint === undefined ? problem : { ...problem, hint });

@@ -4,6 +4,7 @@
 import { Option } from 'commander';
 import { loadIdentity } from '../../adapters/identity.ts';
 import { fail, type Problem, type Result } from '../../base/errors.ts';
+import { suggestion } from '../../base/suggest.ts';
 import type { Order } from '../../core/messages.ts';
 import type { StatusView } from '../../runtime/node-status.ts';
 import { askFor, type ControlTarget, findTarget } from './control-client.ts';
@@ -68,4 +69,11 @@ export const cutOff = (silentMs: number): Problem => ({
 export function runIdOf(status: StatusView): Result<string> {
   if (status.runId !== null) return { ok: true, value: status.runId };
   return fail({ code: 'QUILT_NO_RUN', message: 'the swarm has no run yet', hint: 'wait until it has formed: quilt-swarm status' });
+}
+
+/** Returns QUILT_NO_GROUP if the run has no such group. */
+export function unknownGroup({ board }: StatusView, group: string): Problem | null {
+  const groups = board.groups.map((each) => each.group);
+  if (group === '*' || groups.includes(group)) return null;
+  return { code: 'QUILT_NO_GROUP', message: `the run has no group '${group}'`, hint: suggestion(group, [...groups, '*']) };
 }

@@ -9,7 +9,7 @@ import { NotRecorded } from '../../../bootstrap/launch-journals.ts';
 import { err } from '../../adapters/terminal.ts';
 import { type ExitName, fail, ok, type Problem, type Result } from '../../base/errors.ts';
 import type { Seed } from './compose-seed.ts';
-import { conductRun, type MadeNodes } from './conduct-run.ts';
+import { type ConductInit, conductRun, type MadeNodes } from './conduct-run.ts';
 import { type WatchInit, watchEnds } from './ended-machines.ts';
 import { finish, finishWithProblems } from './finish.ts';
 import type { HeldLaunch } from './hold-launch.ts';
@@ -224,7 +224,7 @@ export async function runOnFleet(plan: Launch, { seed, parts, launching, server,
       if (left.length === 0) err(`all ${machineCount === undefined ? '' : `${machineCount} `}instances have terminated`);
     },
   };
-  const conduct = plan.steered?.conduct ?? conductRun;
+  const conduct = plan.steered?.conduct ?? ((init: ConductInit) => conductRun(init, plan.openConsole));
   const exit = await conduct({ seed, prepared, folder: runFolder, flags, runId: record.runId, made }).catch((error) => {
     isWaiting = false;
     return terminateAndRethrow(machines)(error);

@@ -1,9 +1,11 @@
 // Types for the flags of `launch` and for its state before it creates anything.
 
+import type { ExitName } from '../../base/errors.ts';
 import type { ArtifactsChoice } from '../../runtime/node-artifacts.ts';
 import type { OutputsChoice } from '../../runtime/node-outputs.ts';
 import type { OpenClouds } from './clouds.ts';
-import type { conductRun } from './conduct-run.ts';
+import type { ConductInit } from './conduct-run.ts';
+import type { OpenConsole } from './console-flags.ts';
 import type { Extras } from './extras.ts';
 import type { GateFlags, RunGate } from './gate-flags.ts';
 import type { LaunchCost, LaunchedPlan } from './launch-cost.ts';
@@ -36,7 +38,7 @@ export interface Steered {
   readonly prepared: PreparedRun;
   /** The highest load that the run may reach, for which the cost is confirmed. */
   readonly atMost: LaunchedPlan;
-  readonly conduct: typeof conductRun;
+  readonly conduct: (init: ConductInit) => Promise<ExitName>;
 }
 
 export interface Launch extends Layout, Pick<LaunchCost, 'lifeMs' | 'committeeExtraMs'> {
@@ -50,6 +52,7 @@ export interface Launch extends Layout, Pick<LaunchCost, 'lifeMs' | 'committeeEx
   readonly runtimePath: string;
   readonly extras: Extras;
   readonly gate: RunGate;
+  readonly openConsole: OpenConsole;
   readonly steered: Steered | undefined;
   readonly artifacts: ArtifactsChoice | undefined;
   readonly outputs: OutputsChoice | undefined;

@@ -4,9 +4,9 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { secretsAmong } from '../../base/secrets.ts';
 import { words } from '../../base/shell-words.ts';
 import type { Reproduction } from '../../report/analysis/types.ts';
-import { secretsAmong } from '../../report/secrets.ts';
 import { RUN_FILES } from '../../runtime/run-folder.ts';
 import { readStarted, type StartedRecord, wordsAgain } from './started.ts';
 

@@ -6,6 +6,7 @@ import { out } from '../../../node/adapters/terminal.ts';
 import { EXIT } from '../../../node/base/errors.ts';
 import { composeSeed } from '../../../node/commands/parts/compose-seed.ts';
 import { conductRun } from '../../../node/commands/parts/conduct-run.ts';
+import { openNodeConsole } from '../../../node/commands/parts/node-console.ts';
 import { makeSwarm } from '../../../node/commands/parts/operator.ts';
 import { prepareRun } from '../../../node/commands/parts/prepare-run.ts';
 import type { RunFlags } from '../../../node/commands/parts/run-flags.ts';
@@ -41,4 +42,4 @@ const seed = await composeSeed({
 });
 if (!prepared.ok || !seed.ok) throw new Error(JSON.stringify([prepared, seed].filter(({ ok }) => !ok)));
 out(seed.value.ticket);
-process.exitCode = EXIT[await conductRun({ seed: seed.value, prepared: prepared.value, folder, flags, made: null })];
+process.exitCode = EXIT[await conductRun({ seed: seed.value, prepared: prepared.value, folder, flags, made: null }, openNodeConsole)];

@@ -1,9 +1,9 @@
 // Builds the plan preview for the page, as `quilt-swarm plan` computes it for local nodes or cloud instances.
 
 import { parse } from 'yaml';
-import { targetsOf } from '../../../node/base/host-port.ts';
 import { nodesFor } from '../../../node/commands/parts/node-options.ts';
 import { type PlacedPlan, placeOnNodes } from '../../../node/commands/parts/placed-plan.ts';
+import { targetsOf } from '../../../node/plan/allowed-targets.ts';
 import { timetableText, whereText } from '../../../node/plan/fault-words.ts';
 import { makePlan } from '../../../node/plan/plan.ts';
 import type { Plan } from '../../../node/plan/plan-types.ts';

@@ -1,9 +1,9 @@
 // Masks credentials in the output of `run --once`, which CI logs keep. A secret is recognized by its name (report/secrets.ts)
 // or by its syntax. Its value is also remembered, so that it is masked where it appears under another name.
 
+import { isSecretName, maskCredentials, secretFieldValues } from '../../../base/secrets.ts';
 import type { TraceMessage } from '../../../base/trace.ts';
 import { secretsSent } from '../../../http/excerpt.ts';
-import { isSecretName, maskCredentials, secretFieldValues } from '../../../report/secrets.ts';
 
 export interface Masker {
   /** Remembers the value if the name is that of a secret. */

@@ -1,7 +1,7 @@
 // Provisions and tears down the one meeting that `run --once` needs, through the worker's meeting code.
 
 import type { Trace } from '../../../base/trace.ts';
-import type { MeetingFacts } from '../../../core/messages.ts';
+import type { MeetingFacts } from '../../../plan/plan-types.ts';
 import { createMeetingDesk, type MeetingDeskInit } from '../../../worker/meetings.ts';
 import type { FromWorker } from '../../../worker/protocol.ts';
 import type { EventLog } from './event-log.ts';

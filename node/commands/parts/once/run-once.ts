@@ -10,7 +10,7 @@ import { monotonicNowMs } from '../../../adapters/clock.ts';
 import { isColorForbidden } from '../../../adapters/environment.ts';
 import { isTty, out } from '../../../adapters/terminal.ts';
 import { EXIT } from '../../../base/errors.ts';
-import { targetsOf } from '../../../base/host-port.ts';
+import { targetsOf } from '../../../plan/allowed-targets.ts';
 import type { ValidScenario } from '../../../plan/scenario-types.ts';
 import { decodeBundle, unpackBundle } from '../../../runtime/bundle.ts';
 import { linkExtras } from '../../../runtime/load-run.ts';
